@@ -45,9 +45,9 @@ public struct ClientConfiguration: Sendable {
     public var maximumOutstanding = 100_000
     /// The maximum total size of unsent requests, in bytes.
     public var maximumQueuedBytes = 64 << 20
-    /// The maximum request size in bytes. It should match the servers' `jute.maxbuffer`, because
-    /// they close the connection on a larger request. Otherwise the client refuses such a request
-    /// only after it has lost five connections.
+    /// The maximum request size in bytes. Set it to the servers' `jute.maxbuffer`, because a server
+    /// closes the connection on a larger request. If this limit is higher than the servers', the
+    /// client rejects an oversized request only after it has lost five connections.
     public var maximumRequestBytes = 0xfffff
     /// The maximum reply size in bytes. A larger reply closes the connection, and its request is
     /// not retried.

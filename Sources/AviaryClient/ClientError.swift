@@ -44,7 +44,7 @@ public struct ClientError: Error, Hashable, Sendable {
     public let path: Path?
     /// For a multi, the index of the operation that failed.
     public let failedOperation: Int?
-    /// A more specific explanation than the code's default.
+    /// An explanation that replaces the error code's generic one.
     package let detail: String?
 
     package init(

@@ -70,8 +70,8 @@ extension ZooKeeper {
     /// A read that sees every write which completed before it began, whichever client made it:
     /// `try await zk.linearizable(.getData("/config"))`. Plain reads may lag behind other clients' writes.
     ///
-    /// It is sent together with a sync, in one round trip. Under an Apache leader the result may still be stale
-    /// during a partition.
+    /// The read is pipelined behind a sync, so it takes one round trip. If the leader runs Apache
+    /// ZooKeeper, the result may still be stale during a network partition.
     public func linearizable<Reply>(_ read: Request<Reply>) async throws(ClientError) -> Reply {
         // A caller may pass any request, and a write must not be repeated.
         guard retriesReads, !read.operation.opCode.changesData else {

@@ -77,7 +77,8 @@ public final class ZooKeeper: Sendable {
         }
     }
 
-    /// The closures capture `isolation` in order to stay on the caller's actor.
+    /// Waits for the session to end. The closures capture `isolation` in order to stay on the
+    /// caller's actor.
     private func untilEnded(isolation: isolated (any Actor)?) async {
         await withTaskCancellationHandler {
             _ = isolation

@@ -57,7 +57,7 @@ private final class SocketCloser: ChannelOutboundHandler, Sendable {
     func handlerAdded(context: ChannelHandlerContext) { context.close(promise: nil) }
 }
 
-/// A channel initializer for bootstraps that calls `keepFromChildren`.
+/// A channel initializer that calls `keepFromChildren`, for use with NIO's bootstraps.
 @Sendable
 package func keptFromChildren(_ channel: any Channel) -> EventLoopFuture<Void> {
     channel.eventLoop.makeCompletedFuture { try channel.keepFromChildren() }

@@ -28,7 +28,7 @@ public final class TestingEnsemble: Sendable {
     ///   - settings: as for ``TestingServer/withServer(settings:logger:_:)``.
     ///   - logger: receives the members' logs; nil discards them.
     ///   - body: receives the ensemble.
-    /// - Throws: what `body` throws, or ``TestingError``.
+    /// - Throws: the error of `body`, or ``TestingError``.
     public static func withEnsemble<Result>(
         of count: Int = 3, settings: [String: String] = [:], logger: Logger? = nil,
         _ body: (TestingEnsemble) async throws -> Result

@@ -44,7 +44,7 @@ public final class TestingServer: Sendable {
     ///     and the minimum session timeout is 200 ms.
     ///   - logger: receives the server's log; nil discards it.
     ///   - body: receives the server.
-    /// - Throws: what `body` throws, or ``TestingError``.
+    /// - Throws: the error of `body`, or ``TestingError``.
     public static func withServer<Result>(
         settings: [String: String] = [:], logger: Logger? = nil,
         _ body: (TestingServer) async throws -> Result
@@ -134,7 +134,8 @@ public final class TestingServer: Sendable {
         state.withLock { state in
             state.server = server
             server.bar(Set(state.barred))
-            // A barred session may have connected before the bar was applied.
+            // A blocked session may have reconnected between the server's start and the call to
+            // `bar`, so disconnect it.
             for session in state.barred { _ = server.cutOff(session) }
         }
     }

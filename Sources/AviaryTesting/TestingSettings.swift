@@ -21,7 +21,7 @@ enum TestingSettings {
         _ settings: [String: String]
     ) throws(TestingError) -> ServerConfiguration {
         var all = defaults.merging(settings) { _, given in given }
-        // Run a single member in quorum mode too.
+        // Use quorum mode even if the ensemble has only one member.
         if !members.isEmpty { all["standaloneEnabled"] = "false" }
         all["dataDir"] = directory
         all["clientPort"] = "\(port)"

@@ -151,7 +151,8 @@ extension Driver {
                 state.session.connectedHost
             )
         }
-        // Keeps the next session from reusing a shared ticket that may be stale.
+        // Report the failure, so that the next session does not reuse a shared Kerberos ticket that
+        // may be stale.
         if new == .authenticationFailed { state.withLock { $0.kerberos }?.reportRefusal() }
         if new.isConnected { ProvenServers.add(servers) }
         log(new, session, server)
@@ -216,7 +217,8 @@ extension Driver {
     /// starting a server.
     private static let maximumStartTime = TimeAmount.seconds(2)
 
-    /// Fails the fail-fast waiters once no server can be expected to come up.
+    /// Fails the fail-fast waiters once connecting is considered hopeless: no host name resolves,
+    /// or every server still fails after the grace period.
     func releaseImpatient() {
         let impatient = state.withLock { state -> [EventQueue<SessionState>] in
             guard !state.impatient.isEmpty, state.session.isHopeless,

@@ -142,7 +142,7 @@ final class Driver: Sendable {
         )
     }
 
-    /// Sleeps, ignoring cancellation.
+    /// Sleeps for `time`, ignoring cancellation.
     func pause(_ time: Duration) async {
         let waiter = Handover<Void>()
         loop.scheduleTask(in: TimeAmount(time)) { waiter.give(()) }
@@ -228,7 +228,7 @@ extension Driver {
         }
     }
 
-    /// The effects that accumulated during the last burst.
+    /// Takes the effects that accumulated during the last burst; nil if none are due.
     private static func takeMore(from state: inout State) -> Burst? {
         state.isMoreDue ? take(from: &state) : nil
     }

@@ -1,8 +1,8 @@
 import DequeModule
 import Synchronization
 
-/// An asynchronous queue. `merge` bounds it: it may replace buffered values with a new one, but
-/// never drops the latest.
+/// An asynchronous queue. The `merge` closure bounds its size: the closure may replace buffered
+/// values with a new one, but never drops the latest value.
 final class EventQueue<Element: Sendable>: Sendable {
     enum Step: Sendable {
         case element(Element)

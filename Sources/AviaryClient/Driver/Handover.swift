@@ -27,8 +27,8 @@ actor Handover<Value: Sendable>: SerialExecutor {
         }
     }
 
-    /// Call once, from any thread. The caller must not hold a lock that the task's actor might
-    /// need.
+    /// Sets the value and resumes the waiting task. Call once, from any thread. The caller must not
+    /// hold a lock that the task's actor might need.
     nonisolated func give(_ value: Value) {
         let job = state.withLock { state -> UnownedJob? in
             defer { state = .given(value) }

@@ -2,7 +2,7 @@ import AviarySockets
 package import NIOCore
 import NIOPosix
 
-/// How connections are made.
+/// The functions with which the client resolves hosts and opens connections.
 package struct Transport: Sendable {
     /// Opens a connection on the event loop, with auto-read disabled.
     package var connect:
@@ -47,8 +47,8 @@ package struct Transport: Sendable {
     package static func resolve(
         _ host: Host, on loop: any EventLoop
     ) -> EventLoopFuture<[String]> {
-        // NIO cannot parse an address with a zone, such as fe80::1%eth0, but it is not a name
-        // either.
+        // An IPv6 address with a zone, such as fe80::1%eth0, needs no lookup either, although NIO
+        // cannot parse it as an address.
         if host.isSocket || host.address != nil || host.name.contains("%") {
             return loop.makeSucceededFuture([])
         }

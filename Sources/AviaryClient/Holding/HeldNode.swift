@@ -31,8 +31,8 @@ public final class HeldNode: Sendable {
     /// - Parameter after: allows reusing a completed check that was sent after this instant. A
     ///   caller that holds several nodes passes each node's latest confirmation, so that one check
     ///   serves them all.
-    /// - Returns: when the check was sent, or slightly earlier. The node existed then, and the
-    ///   ensemble keeps the session for one timeout from then.
+    /// - Returns: the time at which the check was sent, or slightly earlier. The node existed at
+    ///   that time, and the session cannot expire until one session timeout later.
     /// - Throws: `.refused(.noNode)` if the node was deleted, even if it has been recreated. Retry
     ///   after `.connectionLost`.
     public func confirm(

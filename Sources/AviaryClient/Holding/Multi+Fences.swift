@@ -1,8 +1,8 @@
 package import AviaryWire
 
 extension Multi {
-    /// A check on a node whose path the next owner will reuse. Servers cannot compare czxids, so
-    /// the client compares them.
+    /// A multi's check on a node whose path the next owner will reuse. Only the czxid distinguishes
+    /// the two owners' nodes, and servers cannot check a czxid, so the client does.
     struct Fence: Sendable {
         let index: Int
         let node: CreatedNode
@@ -29,7 +29,8 @@ extension Multi {
         return multi.operations
     }
 
-    /// Forces the check to fail by pointing it at a child, which an ephemeral node never has.
+    /// Forces the check to fail by changing its path to a child of the node. The node is ephemeral,
+    /// so that child cannot exist.
     fileprivate mutating func close(_ fence: Fence) {
         operations[fence.index] = .check(
             VersionRequest(path: fence.node.path / "lost", version: -1))

@@ -6,8 +6,8 @@ extension ZooKeeper {
     /// Runs `body` exclusively among this session's tasks for the path, in call order. Not
     /// reentrant.
     ///
-    /// Servers cannot distinguish the tasks of a session, so multi-request operations must not
-    /// interleave.
+    /// Servers cannot distinguish the tasks of a session, so the client must keep their
+    /// multi-request operations on one path from interleaving.
     package func serialized<Value>(
         on path: Path, _ body: () async throws(ClientError) -> Value
     ) async throws(ClientError) -> Value {
@@ -19,7 +19,8 @@ extension ZooKeeper {
 
 /// An asynchronous mutex for each path.
 final class PathLocks: Sendable {
-    /// Locked paths, and their waiters. A waiter is given false if it is cancelled.
+    /// The locked paths and their waiters. A waiter receives true when it acquires the lock, and
+    /// false if it is cancelled.
     private let waiters = Mutex<[Path: Deque<Handover<Bool>>]>([:])
 
     fileprivate func lock(_ path: Path) async throws(ClientError) {

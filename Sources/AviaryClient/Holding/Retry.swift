@@ -3,9 +3,9 @@ package import AviaryWire
 /// The retry policy of one operation: which errors are transient, and how long to back off.
 package struct Retry {
     package enum Scope: Sendable {
-        /// A single call, for which a request timeout or a read-only server is an error.
+        /// For a single call by the user. A request timeout or a read-only server fails the call.
         case request
-        /// Waits, watches and held resources, which also retry after a request timeout or on a
+        /// For waits, watches and held resources. These also retry after a request timeout or on a
         /// read-only server.
         case background
         /// Like `background`, but also ignores cancellation.
@@ -24,7 +24,7 @@ package struct Retry {
         self.scope = scope
     }
 
-    /// Backs off after a transient error, and throws any other.
+    /// Backs off if the error is transient; otherwise throws it.
     ///
     /// - Parameter conflicts: server errors that mean another client won a race.
     package mutating func wait(after error: ClientError, conflicts: [ZooKeeperError] = [])
@@ -48,10 +48,12 @@ package struct Retry {
 
     package func isTransient(_ error: ClientError) -> Bool {
         switch error.code {
-        // A detail says how the request itself broke the connection, as it would again.
+        // `detail` is set if the request itself caused the connection loss. A retry would cause
+        // another loss.
         case .connectionLost: error.detail == nil
         case .queueFull, .refused(.throttledOp), .refused(.sessionMoved): true
-        // Before the first connection, a timeout means that the connect string is wrong.
+        // Before the first connection, a timeout suggests a wrong connect string, so it is not
+        // retried.
         case .timedOut, .refused(.notReadOnly): scope != .request && zk.sessionID != .none
         case .refused, .refusedWithUnknownCode, .cancelled, .sessionExpired, .closed,
             .authenticationFailed,

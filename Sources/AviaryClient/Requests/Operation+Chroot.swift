@@ -7,7 +7,8 @@ extension Operation {
         return mapPaths { $0.prefixed(by: chroot) }
     }
 
-    /// An explanation for `noNode` if only a missing chroot can have caused it; otherwise nil.
+    /// Explains a `noNode` error if its only possible cause is that the chroot node does not exist;
+    /// otherwise returns nil.
     func missing(_ chroot: Path?) -> String? {
         guard let chroot else { return nil }
         if case .create(_, let request) = self {
@@ -30,7 +31,8 @@ extension Operation {
         }
     }
 
-    /// No `default` case: a new operation must map its paths, or it would escape the chroot.
+    /// Transforms each of the operation's paths. There is no `default` case, because a new
+    /// operation whose paths were not mapped would escape the chroot.
     private func mapPaths(_ change: (Path) -> Path) -> Operation {
         switch self {
         case .create(let code, let request): .create(code, request.mapPath(change))
@@ -118,7 +120,8 @@ private func complaintAbout(_ path: Path) -> String? {
     path.isValid ? nil : "\"\(path)\" is not a valid path: write /name/name, without . or .."
 }
 
-/// A sequential node's path is validated with a suffix appended.
+/// Returns why a create request is invalid; nil if it is valid. A sequential node's path is
+/// validated with a suffix appended, as it will be on the server.
 private func complaintAbout(_ request: CreateRequest) -> String? {
     guard let mode = CreateMode(rawValue: request.flags) else { return "unknown create mode" }
     if mode.isTTL {

@@ -23,7 +23,7 @@ package enum Operation: Hashable, Sendable {
     case getEphemerals(Path)
     case getAllChildrenNumber(Path)
     case whoAmI
-    /// The version is the limit on the number of nodes.
+    /// The request's `version` field carries the maximum number of nodes to delete.
     case removeRecursive(VersionRequest)
     case list(ListRequest)
     case auth(AuthPacket)
@@ -63,7 +63,7 @@ package enum Operation: Hashable, Sendable {
         }
     }
 
-    /// The request record, without its header.
+    /// Writes the request record, without its header.
     package func write(to buffer: inout ByteBuffer) {
         switch self {
         case .create(_, let request): request.write(to: &buffer)

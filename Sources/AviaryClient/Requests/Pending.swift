@@ -28,8 +28,8 @@ public struct Pending<Reply: Sendable>: Sendable {
 
     /// When the request was sent, or slightly earlier; nil until a server has replied.
     ///
-    /// If the reply went through the leader, as a write's does, the session was alive at that time
-    /// and the ensemble keeps the session for one timeout from then.
+    /// If the request went through the leader, as every write does, the session was alive at that
+    /// time and cannot expire until one session timeout later.
     public var sentAt: ContinuousClock.Instant? { cell.sentAt }
 
     var isSettled: Bool { cell.result != nil }
@@ -38,8 +38,8 @@ public struct Pending<Reply: Sendable>: Sendable {
         if case .failure = cell.result { true } else { false }
     }
 
-    /// The closure stays on the caller's actor only because it captures `isolation`. Hopping off
-    /// the actor and back could reorder tasks.
+    /// Waits for the result. The closure stays on the caller's actor only because it captures
+    /// `isolation`. Hopping off the actor and back could reorder tasks.
     func result(
         isolation: isolated (any Actor)?, whenCancelled reaction: Reaction = .withdraw
     ) async -> Result<Reply, ClientError> {

@@ -1,12 +1,12 @@
 package import AviaryWire
 import Synchronization
 
-// ClickHouse Keeper's extensions, which Aviary has too. A server without them would close the
-// connection, so the session sends them only after `ZooKeeper.supports` has found them there.
-// Otherwise they fail with `unimplemented`.
+// ClickHouse Keeper's protocol extensions, which Aviary also implements. A server without them
+// would close the connection, so the session sends these requests only after `ZooKeeper.supports`
+// has confirmed that the server supports them. Otherwise the requests fail with `unimplemented`.
 
 extension ZooKeeper {
-    /// Whether the current server offers a feature. It is asked once for each connection.
+    /// Whether the current server supports a feature. The server is queried once per connection.
     package func supports(
         _ feature: KeeperFeatures, timeout: Duration? = nil
     ) async throws(ClientError) -> Bool {
@@ -24,14 +24,16 @@ extension ZooKeeper {
 }
 
 extension Request where Reply == Void {
-    /// The session itself reads the reply.
+    /// Reads Keeper's feature flags. The reply has no value, because `ClientSession` parses and
+    /// stores the flags.
     fileprivate static func featureFlags() -> Request {
         Request(.getData(KeeperFeatures.path, watch: false), isAbsolute: true) { _, _ in }
     }
 
     /// Deletes a subtree in one transaction. A missing node is not an error.
     ///
-    /// Fails with `notEmpty` if there are more than `limit` nodes, or more than a transaction holds.
+    /// Fails with `notEmpty` if the subtree has more than `limit` nodes, or is too large for one
+    /// transaction.
     package static func removeRecursive(_ path: Path, limit: UInt32 = .max) -> Request {
         let request = VersionRequest(path: path, version: Int32(bitPattern: limit))
         return Request(.removeRecursive(request)) { _, _ in }
@@ -58,7 +60,7 @@ extension Request where Reply == ListReply {
 }
 
 extension Operation {
-    /// The extension that the server must have offered; nil for ZooKeeper's own requests.
+    /// The Keeper extension that the server must support; nil for standard ZooKeeper requests.
     var requiredFeature: KeeperFeatures? {
         switch self {
         case .removeRecursive: .removeRecursive
@@ -69,8 +71,8 @@ extension Operation {
 }
 
 extension KeeperFeatures {
-    /// The features in a reply to a read of the flags. A stored node of that path, which has a
-    /// zxid, says nothing about the server.
+    /// Parses the reply to a read of the feature flags. A node with a nonzero czxid is an ordinary
+    /// node that a client created at that path, so its data is ignored.
     init(_ header: ReplyHeader, _ reader: inout JuteReader) throws(WireError) {
         let reply = header.error == 0 ? try DataReply(from: &reader) : nil
         self.init(bytes: reply?.stat.czxid == .zero ? reply?.data ?? [] : [])

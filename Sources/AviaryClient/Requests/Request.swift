@@ -31,7 +31,7 @@ public struct Request<Reply: Sendable>: Sendable {
 /// Why a decoded reply counts as a failure.
 enum ReplyComplaint: Hashable, Sendable {
     case unreadable
-    /// An operation failed, and with it the whole multi.
+    /// An operation of a multi failed, which fails the whole multi.
     case refused(index: Int, code: Int32)
 }
 
@@ -67,7 +67,7 @@ public struct CreatedNode: Hashable, Sendable {
     public var path: Path
     public var stat: Stat
     /// When the request that created or found the node was sent, or slightly earlier. The session
-    /// was alive then, and the ensemble keeps it for one timeout from then.
+    /// was alive at that time, and cannot expire until one session timeout later.
     public let sentAt: ContinuousClock.Instant
 }
 

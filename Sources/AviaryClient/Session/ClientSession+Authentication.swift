@@ -14,7 +14,8 @@ extension ClientSession {
         if let ticket = request.ticket {
             effects.append(.reply(ticket, header, body: 0..<0, sentAt: sentAt))
         }
-        // The server closes the connection, and would reject the credential on every reconnect.
+        // The server closes the connection after a failed auth, and would reject the credential on
+        // every reconnect, so end the session.
         if header.error != 0 { end(.authenticationFailed) }
     }
 

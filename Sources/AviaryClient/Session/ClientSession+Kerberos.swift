@@ -18,7 +18,7 @@ extension ClientSession {
         settings.configuration.kerberos?.service(at: hosts.current) ?? ""
     }
 
-    /// Why the attempt has timed out.
+    /// The failure to report if the connection attempt times out.
     var silence: ConnectionFailure {
         kerberos == .awaitingTicket ? .noTicket(service: kerberosService) : .silent
     }

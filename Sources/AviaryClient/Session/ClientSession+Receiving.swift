@@ -155,7 +155,8 @@ extension ClientSession {
 // MARK: watches
 
 extension ClientSession {
-    /// Removes a watch, and removes it from the server too unless another watch needs it.
+    /// Removes a watch locally, and also on the server unless another local watch shares the
+    /// server-side watch.
     package mutating func unwatch(_ id: WatchID, at now: NIODeadline) {
         guard let request = watches.remove(id), phase == .connected, closeDeadline == nil else {
             return

@@ -18,7 +18,7 @@ struct SentRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
         case request
         /// A setWatches request, with the ids of the persistent watches in it.
         case rearming([WatchID])
-        /// See `restoreRecursiveWatch`.
+        /// An addWatch request sent by `restoreRecursiveWatch`.
         case restoring(Path)
         /// A removeWatches request.
         case removing(WatchKind, Path)
@@ -219,7 +219,7 @@ extension ClientSession {
         }
     }
 
-    /// The reason why a request of this length is not sent; nil if it is.
+    /// Returns the reason to reject a request of this size; nil if the request may be sent.
     private mutating func complaint(aboutByteCount byteCount: Int, at now: NIODeadline) -> String? {
         guard byteCount <= settings.configuration.maximumRequestBytes else {
             return settings.configuration.lengthComplaint
@@ -249,7 +249,8 @@ extension ClientSession {
                 deadline: request?.deadline))
     }
 
-    /// - Returns: the request's length, as servers compare it with their `jute.maxbuffer`.
+    /// - Returns: the request's length without its length prefix, which is the value that servers
+    ///   compare with `jute.maxbuffer`.
     @discardableResult
     mutating func write(_ operation: Operation, xid: Int32, at now: NIODeadline) -> Int {
         let start = outbox.beginFrame()

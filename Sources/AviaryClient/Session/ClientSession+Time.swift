@@ -6,9 +6,9 @@ extension ClientSession {
     var readLimit: TimeAmount { .nanoseconds(negotiatedTimeout.nanoseconds / 3 * 2) }
     var pingInterval: TimeAmount { .nanoseconds(negotiatedTimeout.nanoseconds / 3) }
 
-    /// When to abandon a silent server. A lock is confirmed after a sixth of the session timeout
-    /// and given up after half of it, so the holder has to try another server well before
-    /// `readLimit`.
+    /// When to abandon a server that does not respond. A lock is reconfirmed every sixth of the
+    /// session timeout and is considered lost after half the timeout. While a confirmation is
+    /// outstanding, the client must therefore switch servers well before `readLimit`.
     private var silenceDeadline: NIODeadline {
         guard let urgent, !sent.isEmpty, hosts.targetCount > 1 else { return lastHeard + readLimit }
         let limit = TimeAmount.nanoseconds(negotiatedTimeout.nanoseconds / 8)

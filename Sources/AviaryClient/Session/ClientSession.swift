@@ -42,32 +42,34 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var password = [UInt8](repeating: 0, count: 16)
     package internal(set) var negotiatedTimeout: TimeAmount
     package internal(set) var lastZxid = Zxid.zero
-    /// The highest zxid in a watch event. The next server must have reached this zxid, but other
-    /// watches may not have fired for that transaction before the connection was lost, so watches
-    /// are re-registered from ``lastZxid``.
+    /// The highest zxid seen in a watch event. The next server must have reached this zxid. Watches
+    /// are nevertheless re-registered from ``lastZxid``, because the connection may have been lost
+    /// before the same transaction's other events arrived.
     var lastEventZxid = Zxid.zero
-    /// Whether a quorum knows the session. A session that only a read-only server knows ends with
-    /// its connection.
+    /// Whether the session was established with a server that has a quorum. A session created on a
+    /// read-only server ends with its connection.
     var isKnownToQuorum = false
     var isReadOnly = false
-    /// Keeper's extensions that this connection was offered; nil until it has asked.
+    /// The Keeper extensions that the current server supports; nil until they have been queried on
+    /// this connection.
     var features: KeeperFeatures?
     /// Whether the last handshake resumed the previous session.
     var wasSameSession = false
 
     var lastHeard: NIODeadline
     var lastSent: NIODeadline
-    /// When a session known to the quorum lost its connection; nil while connected.
+    /// When the connection was lost, if `isKnownToQuorum` is true; nil while connected.
     var cutOffSince: NIODeadline?
     /// The deadline for closing the session; nil until closing starts.
     var closeDeadline: NIODeadline?
     /// A lower bound on the deadlines of all requests.
     var requestDeadline: NIODeadline?
-    /// The oldest unanswered request on which a lock depends.
+    /// The oldest unanswered request that confirms a lock, and when it was submitted.
     var urgent: (sequence: UInt64, since: NIODeadline)?
 
     var nextSequence: UInt64 = 1
-    /// The sequence number of the last request passed to the driver. Later ones were never sent.
+    /// The sequence number of the last request passed to the driver. Later requests have not been
+    /// sent.
     var takenThrough: UInt64 = 0
     /// The send times of unanswered requests, preceded by the send time of the last answered
     /// request.

@@ -21,7 +21,8 @@ package struct HostList: Sendable {
     /// The timeout of a first-round attempt while there are other servers to try. It leaves time
     /// for one retransmission, which TCP sends after a second.
     private static let shortAttempt = TimeAmount.milliseconds(1500)
-    /// Enough rounds to wait out a server that is just starting.
+    /// The number of failed rounds before connecting counts as hopeless. It is high enough to allow
+    /// for a server that is still starting.
     private static let hopelessRounds = 3
 
     private var entries: [Entry]
@@ -31,7 +32,7 @@ package struct HostList: Sendable {
     private var index = 0
     /// The number of consecutive failed attempts.
     private var failures = 0
-    /// The address to try next, where a probe found a read-write server.
+    /// The address at which a probe found a read-write server. It is tried next.
     private var preferred: String?
 
     package init(

@@ -2,18 +2,21 @@ import NIOCore
 
 /// Infers the servers' `jute.maxbuffer` from lost connections.
 ///
-/// A server does not report that limit, and closes the connection instead of refusing a longer
-/// request. That looks like any lost reply, so every retry loop would repeat the request forever.
+/// A server does not report that limit, and closes the connection when a request exceeds it. The
+/// client cannot distinguish this from any other connection loss, so without this inference a retry
+/// loop would resend the request forever.
 package struct RequestLimit: Sendable {
-    /// How many connections must be lost before a length is considered too long.
+    /// How many connections must be lost before a request size is considered over the limit.
     static let lossCount = 5
-    /// Shorter requests are never refused, so a failing network cannot block a lock's release.
+    /// Requests below this size are never rejected, so that losses caused by an unreliable network
+    /// cannot prevent the release of a lock.
     private static let minimumBytes = 1024
 
-    /// The longest unanswered request of each recently lost connection, unless a request of that
-    /// length has been answered since.
+    /// For each recently lost connection, the size of its largest unanswered request. An entry is
+    /// removed once a request of at least that size is answered.
     private var unansweredBytes: [Int] = []
-    /// When to try the servers again, whose limit may have been raised; nil before the first refusal.
+    /// When to stop rejecting large requests, in case the servers' limit has been raised; nil
+    /// before the first rejection.
     private var refusalEnd: NIODeadline?
 
     /// A request length that the servers do not accept; nil if none is known.
@@ -32,8 +35,9 @@ package struct RequestLimit: Sendable {
         if !unansweredBytes.isEmpty { unansweredBytes.removeAll { $0 <= byteCount } }
     }
 
-    /// Returns the reason to refuse a request, or nil to send it. Refusals last for `duration` from
-    /// the first one, so that even a slow retry loop gets one.
+    /// Returns the reason to reject a request, or nil to send it. The rejection period lasts for
+    /// `duration` and starts with the first rejection, so that even a slow retry loop receives the
+    /// error.
     mutating func complaint(
         aboutByteCount byteCount: Int, at now: NIODeadline, duration: TimeAmount
     ) -> String? {

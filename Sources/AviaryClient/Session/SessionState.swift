@@ -7,7 +7,7 @@ public enum SessionState: Hashable, Sendable {
     /// The connection was lost and the client is reconnecting. The session may or may not have
     /// expired, so a lock holder or leader must rely on its last ``HeldNode/confirm()``.
     case suspended
-    /// A server that has no quorum serves reads, because
+    /// The client is connected to a server that has no quorum and serves only reads. Occurs only if
     /// ``ClientConfiguration/allowsReadOnly`` is set.
     case readOnly
     /// The client has reconnected. `sameSession` is false only if the previous session was on a

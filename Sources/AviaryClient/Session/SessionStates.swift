@@ -37,7 +37,7 @@ public struct SessionStates: AsyncSequence, Sendable {
     }
 }
 
-/// Keeps an iterator subscribed.
+/// Keeps an iterator subscribed to state changes until this object is deallocated.
 final class StateSubscription: Sendable {
     static let limit = 64
     let queue: EventQueue<SessionState>

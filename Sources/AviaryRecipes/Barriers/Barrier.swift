@@ -13,7 +13,7 @@ public struct Barrier: Sendable {
         self.path = path
     }
 
-    /// Closes the barrier: later calls of ``wait(timeout:)`` wait until somebody opens it.
+    /// Closes the barrier: later calls of ``wait(timeout:)`` block until a client opens it.
     public func close() async throws(ClientError) {
         try await zk.make(path, .persistent)
     }

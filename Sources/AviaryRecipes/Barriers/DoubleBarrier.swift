@@ -63,7 +63,8 @@ public struct DoubleBarrier: Sendable {
     /// others in the next.
     ///
     /// Each round is a barrier of its own at `<path>/round-<round>`, which is also the path for
-    /// Curator and kazoo. Do not use the same path without rounds, or a round's number twice.
+    /// Curator and kazoo. Do not also use this path without rounds, and do not reuse a round
+    /// number.
     public func run<Result: Sendable>(
         round: Int64, timeout: Duration? = nil,
         @_inheritActorContext _ body: @escaping @Sendable () async throws -> Result
@@ -72,7 +73,8 @@ public struct DoubleBarrier: Sendable {
         do {
             return try await barrier.run(timeout: timeout, body)
         } catch {
-            // No later member would remove `ready` if this was the last. The first error matters more.
+            // If this was the round's last member, no other member will remove `ready`. Cleanup
+            // errors are ignored, so that the original error is thrown.
             if zk.state.isConnected { _ = await outcome(of: barrier.removeOldReady) }
             throw error
         }
@@ -88,9 +90,9 @@ public struct DoubleBarrier: Sendable {
             isMember = true
             guard try await untilReady(mayBlock) else { throw RecipeError.timedOut }
         } catch {
-            // A member that is cancelled just as the barrier opens has still entered. That holds
-            // only if the member's node exists: otherwise `ready` may be stale, and the other
-            // members would not wait for this one.
+            // A member that is cancelled just as the barrier opens still counts as having entered,
+            // but only if its node exists. Without that node, `ready` may be stale, and the other
+            // members would not wait for this member.
             if isMember, Task.isCancelled, try await zk.currentStat(of: ready) != nil { return }
             try await zk.release(own, czxid: nil)
             throw error

@@ -17,7 +17,7 @@ final class Replica<Key: Hashable & Sendable, Value: Equatable & Sendable>: Send
 
     init(_ zk: ZooKeeper) { self.zk = zk }
 
-    /// A nil value removes its key.
+    /// Applies the changes and notifies the readers. A nil value removes its key.
     func apply(_ changes: some Sequence<(key: Key, value: Value?)>, unreadable: Set<Path> = []) {
         state.update { state in
             state.unreadable = unreadable
@@ -47,8 +47,8 @@ final class Replica<Key: Hashable & Sendable, Value: Equatable & Sendable>: Send
     /// Runs `body` while the replica follows its source. When the session ends, the replica stays
     /// stale and its readers get the error.
     ///
-    /// - Parameter advance: waits for the source's next changes and applies them. After an error
-    ///   it is called again, and must then reload.
+    /// - Parameter advance: waits for the source's next changes and applies them. If it throws, it
+    ///   is called again and must then reload the source.
     func run<Source: Sendable, Result>(
         following source: Source, at path: Path, _ body: () async throws -> Result,
         advance: @escaping @Sendable (inout Source) async throws(ClientError) -> Void
@@ -107,7 +107,8 @@ final class Replica<Key: Hashable & Sendable, Value: Equatable & Sendable>: Send
             }
         }
 
-        /// Waits for a change. `convert` also receives the old values of the changed keys; at first all keys are new.
+        /// Waits for a change. `convert` receives the state and the previous values of the changed
+        /// keys. On the first call, all keys are reported as new.
         func next<Result: Sendable>(_ convert: (State, [Key: Value?]) -> Result)
             async throws(ClientError) -> Result?
         {

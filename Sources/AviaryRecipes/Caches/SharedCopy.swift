@@ -3,8 +3,8 @@ import Synchronization
 
 /// A cached node shared by all its readers, with one watch and one read per change.
 ///
-/// There is no background task. One waiting reader waits for the server, and the others wait for
-/// that reader.
+/// There is no background task. One reader at a time waits for the watch and rereads the node; the
+/// other readers wait for its result.
 final class SharedCopy: Sendable {
     private struct State: Sendable {
         var copy: NodeCopy
@@ -12,7 +12,8 @@ final class SharedCopy: Sendable {
         var newest: Zxid?
         /// Whether the node has not been read since its watch fired.
         var isDue = true
-        /// Whether a reader is waiting for the server or reading.
+        /// Whether a reader is currently refreshing the copy: waiting for the watch or reading the
+        /// node.
         var isTaken = false
         var refreshCount = 0
     }
@@ -101,7 +102,8 @@ final class SharedCopy: Sendable {
             }
         }
 
-        /// Always reads the node, because the shared copy may lag behind what the caller has seen.
+        /// Performs this reader's first read. It always reads from the server, because the shared
+        /// copy may be older than data that the caller has already seen.
         private func begin() async throws(ClientError) -> Bool {
             if shared.take() {
                 guard try await shared.refresh(atOnce: true) else { return false }
@@ -123,7 +125,8 @@ final class SharedCopy: Sendable {
             if let found {
                 if found.stat.mzxid <= node.stat.mzxid { return false }
             } else if newest < node.stat.mzxid {
-                // The shared copy may predate the node's creation.
+                // The shared copy has no node, but may have been read before the node was created,
+                // so check with the server.
                 guard try await shared.readAlone() == nil else { return false }
             }
             self.node = found

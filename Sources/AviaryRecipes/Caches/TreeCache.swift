@@ -86,8 +86,8 @@ public final class TreeCache: Sendable {
     /// Whether changes may be missing.
     public var isStale: Bool { replica.state.read(\.isStale) }
 
-    /// The node as it was last read. Its child counts date from that read too, because creating a
-    /// child does not refresh its parent.
+    /// The node as it was last read. The child-related fields of its stat may be outdated, because
+    /// the cache does not reread a parent when a child is created.
     public subscript(path: Path) -> CachedNode? { replica.state.read { $0.entries[path] } }
 
     /// The direct children of a node, sorted by name.

@@ -8,7 +8,7 @@ public enum CacheExtent: Sendable {
     case tree
 }
 
-/// What a cache does if a node's ACL does not allow it to read the node during the first load.
+/// How a cache handles a node whose ACL denies reading during the first load.
 public enum UnreadableNodes: Sendable {
     /// Throws `.refused(.noAuth)`.
     case fail
@@ -21,15 +21,17 @@ public enum UnreadableNodes: Sendable {
 /// An event only names a node to read. The read may reflect a later transaction, whose other nodes
 /// must then be read too, so reading continues in rounds until no transaction is partially applied.
 struct TreeCopy {
-    /// Under a steady stream of writes, a copy that need not be atomic stops after this many rounds.
+    /// The maximum number of read rounds for a non-atomic copy, which could otherwise loop forever
+    /// under a steady stream of writes.
     private static let maximumRounds = 4
-    /// An atomic copy gives up once it has tried for this many rounds and for a session timeout.
+    /// An atomic copy fails only after at least this many read rounds and one session timeout.
     private static let minimumAtomicRounds = 64
-    /// How often unreadable nodes are tried again. Servers send no events for them, or for a new ACL.
+    /// How often unreadable nodes are polled. Servers send no watch events for unreadable nodes or
+    /// for ACL changes.
     private static let probeInterval = Duration.seconds(5)
 
     let root: Path
-    /// Applies to the nodes below the root.
+    /// How to handle unreadable nodes below the root. An unreadable root is always an error.
     var whenUnreadable = UnreadableNodes.fail
     private let zk: ZooKeeper
     private let extent: CacheExtent
@@ -37,7 +39,7 @@ struct TreeCopy {
     private var events: TreeEvents
     private(set) var nodes: [Path: CachedNode] = [:]
     private(set) var unreadable: Set<Path> = []
-    /// The nodes that were read since the last result, as they were in that result.
+    /// For each node reread since `next` last returned, its value at that return.
     private var before: [Path: CachedNode?] = [:]
     /// The highest zxid reflected in `nodes`.
     private var horizon = Zxid.zero
@@ -86,7 +88,8 @@ struct TreeCopy {
         if isAtomic { history.record(events.pending) }
         for round in 1... {
             horizon = max(horizon, events.pending.last?.zxid ?? .zero)
-            // Nodes that keep changing are read together, which leaves little time for a write in between.
+            // From round 2 on, an atomic copy rereads all nodes that have changed in one batch,
+            // which leaves little time for a write between the reads.
             if !isAtomic || round == 2 { active = [] }
             active.formUnion(events.pending.map(\.path))
             let isReload = events.needsReload
@@ -128,10 +131,11 @@ struct TreeCopy {
         }
     }
 
-    /// Keeps the new events that the reads did not already reflect.
+    /// Drops the pending events whose changes the reads already reflect.
     ///
-    /// - Returns: whether all of these events are known to be newer than the copy. That cannot be
-    ///   shown if the server sends no zxids (before 3.9) or the read found no node.
+    /// - Returns: whether all remaining events are known to be newer than the copy. This cannot be
+    ///   determined if the server sends no zxids (before 3.9), or if an event's node was read and
+    ///   did not exist.
     private mutating func settle(wasRead: (Path) -> Bool) -> Bool {
         events.pending = events.pending.filter { event in
             event.zxid.map { $0 > nodes[event.path]?.stat.mzxid ?? .zero } ?? true
@@ -142,7 +146,7 @@ struct TreeCopy {
             }
     }
 
-    /// Goes back to the newest consistent state in the history.
+    /// Rolls the copy back to the newest consistent state in the history.
     ///
     /// - Returns: false if there is none.
     private mutating func rewind(in history: TreeHistory) -> Bool {

@@ -17,10 +17,10 @@ struct TreeEvents: Sendable {
         self.extent = extent
     }
 
-    /// Returns when the copy has work to do. The watch is set before the first read, so no change
-    /// is missed.
+    /// Waits until there are events to apply or a reload is needed. The watch is set before the
+    /// first read, so no change is missed.
     ///
-    /// - Parameter deadline: when to return even without work.
+    /// - Parameter deadline: when to return even if nothing has changed.
     mutating func wait(until deadline: ContinuousClock.Instant? = nil) async throws(ClientError) {
         if watch == nil {
             var request = Request.addWatch(root, mode: .persistentRecursive)

@@ -2,23 +2,24 @@ import AviaryClient
 
 /// The events and node versions that a copy has seen while it was inconsistent.
 ///
-/// Under steady writes the newest reads never agree. But the state after a past transaction is known
-/// if every node was read in the version that it had then, so the copy can settle on that state.
+/// Under a steady stream of writes, the latest reads never form a consistent state. However, the
+/// state after an earlier transaction is known if every node was read in the version that it had at
+/// that point, so the copy can use that state instead.
 struct TreeHistory {
     /// The state after one transaction.
     struct Cut {
         var zxid: Zxid
-        /// The nodes with events, as they were then; nil for those that did not exist.
+        /// Each node that has events, as of this transaction; nil if the node did not exist then.
         var nodes: [Path: CachedNode?]
-        /// The events after it.
+        /// The events of later transactions.
         var laterEvents: [WatchEvent]
     }
 
     private var events: [WatchEvent] = []
-    /// By path and mzxid.
+    /// Every node version that was read, keyed by path and mzxid.
     private var versions: [Path: [Zxid: CachedNode]] = [:]
 
-    /// The events must be complete and in order.
+    /// Appends events, which must be in order and without gaps.
     mutating func record(_ newEvents: [WatchEvent]) { events += newEvents }
 
     mutating func record(_ node: CachedNode) {

@@ -1,15 +1,15 @@
 public import AviaryClient
 
 extension ZooKeeper {
-    /// A server's largest listing, plus space for its header.
+    /// The maximum size of a server's listing reply (32 MiB), plus room for its header.
     private static let maximumListingBytes = 33 << 20
 
     /// Reads a node's children with their data and stats, in no particular order. Retries after a
     /// lost reply.
     ///
-    /// Aviary and ClickHouse Keeper answer in one round trip, from one state of the tree. The children
-    /// are read one by one, and so not atomically, from other servers, if one of them is unreadable,
-    /// or if they take more than 32 MiB.
+    /// Aviary and ClickHouse Keeper return an atomic snapshot in one round trip. The children are
+    /// instead read one by one, and thus not atomically, if the server is of another kind, if a
+    /// child is unreadable, or if the reply would exceed 32 MiB.
     ///
     /// - Parameter whenUnreadable: whether a child whose ACL denies the read is an error or is left out.
     public func getChildrenWithData(
@@ -33,9 +33,9 @@ extension ZooKeeper {
         return try await nodes + readNodes(paths, scope: scope, skipsDenied: skipsDenied)
     }
 
-    /// Reads each parent's children with one request, where the server can do that.
+    /// Reads each parent's children with a single list request, if the server supports it.
     ///
-    /// - Returns: the children, and the parents for which that failed.
+    /// - Returns: the children, and the parents that could not be listed this way.
     private func listChildren(
         of parents: [Path], scope: Retry.Scope
     ) async throws(ClientError) -> (nodes: [CachedNode], unlisted: [Path]) {
@@ -50,7 +50,8 @@ extension ZooKeeper {
                 do throws(ClientError) {
                     nodes += try await reply.value.nodes(below: parent)
                 } catch {
-                    // Plain reads meet the same error again, unless only the listing has it.
+                    // Fall back to plain reads. If the error is not specific to the list request,
+                    // those reads will report it too.
                     if error.code == .timedOut || error.code == .cancelled { throw error }
                     unlisted.append(parent)
                 }

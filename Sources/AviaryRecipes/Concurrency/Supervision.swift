@@ -11,7 +11,8 @@ func supervised<Result: Sendable>(
     try await supervised(body, byAll: [ground])
 }
 
-/// The same with several supervisors, none of which has to end before `body` is cancelled.
+/// Like `supervised(_:by:)`, with several supervisors. `body` is cancelled as soon as one of them
+/// throws, without waiting for the others to end.
 func supervised<Result: Sendable>(
     _ body: @escaping @Sendable () async throws -> Result,
     byAll grounds: [@Sendable () async throws -> Void]
@@ -46,9 +47,10 @@ func shielded<Value: Sendable, Failure>(
 }
 
 extension ZooKeeper {
-    /// Returns when the task is cancelled.
+    /// Suspends until the session ends or the task is cancelled. Returns normally only on
+    /// cancellation.
     ///
-    /// - Throws: the reason, when the session ends.
+    /// - Throws: the reason why the session ended.
     func untilSessionEnds() async throws(ClientError) {
         for await state in states where state.isFinal {
             throw ClientError(state == .expired ? .sessionExpired : .closed)

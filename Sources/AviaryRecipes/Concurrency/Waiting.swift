@@ -36,7 +36,7 @@ func race<Value: Sendable>(
 }
 
 extension ZooKeeper {
-    /// How long a call still waits for a server after its timeout.
+    /// How long after its timeout a call keeps waiting for the server to answer.
     private static let timeoutGrace = Duration.milliseconds(500)
     /// Longer timeouts could overflow the clock, and are treated as unlimited.
     private static let maximumTimeout = Duration.seconds(Int32.max)
@@ -49,7 +49,7 @@ extension ZooKeeper {
     ///     if the connection is lost.
     ///   - work: must clean up after itself when it throws.
     ///   - discard: undoes `work` if it succeeds too late.
-    /// - Throws: ``RecipeError/timedOut``, a `CancellationError`, or what `work` throws.
+    /// - Throws: ``RecipeError/timedOut``, a `CancellationError`, or the error of `work`.
     func within<Value: Sendable>(
         _ timeout: Duration?, _ work: @escaping @Sendable (_ mayBlock: Bool) async throws -> Value,
         discard: @escaping @Sendable (Value) async throws -> Void = { _ in }
@@ -102,7 +102,7 @@ extension ZooKeeper {
         await sleep(until: .now + Self.timeoutGrace)
     }
 
-    /// The first value, within the request timeout.
+    /// Returns the first value of `updates`, or throws if the request timeout elapses first.
     func first<Value>(of updates: Updates<Value>) async throws -> Value {
         let read: @Sendable () async throws -> Value = {
             for try await value in updates { return value }

@@ -17,7 +17,7 @@ public struct Codec<Value: Sendable>: Sendable {
         do {
             return try decode(node.data)
         } catch {
-            // The error may quote the data, which may be secret.
+            // The error is not logged, because it may quote the node's data, which may be secret.
             zk.notice("a value that cannot be decoded is skipped", about: node.path)
             return nil
         }

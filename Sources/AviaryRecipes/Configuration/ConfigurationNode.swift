@@ -3,7 +3,7 @@ public import AviaryClient
 /// A value in one node that many processes watch.
 ///
 /// Layout: the node's data, as written by the codec. Writes: one for each change. Notifications:
-/// one for each value that a reader takes.
+/// one for each value that a reader consumes.
 public struct ConfigurationNode<Value: Sendable>: Sendable {
     /// A value with the `Stat` of its node.
     public struct Versioned: Sendable {
@@ -59,8 +59,9 @@ public struct ConfigurationNode<Value: Sendable>: Sendable {
 
     /// Stores a value if the node still has this version.
     ///
-    /// - Throws: `.refused(.badVersion)` if another client has changed it. Load it again. Like a
-    ///   plain write, the client's error with an unknown outcome if the value may have been stored.
+    /// - Throws: `.refused(.badVersion)` if another client has changed the node; load it again. If
+    ///   the value may have been stored, the client's error with an unknown outcome, as for a plain
+    ///   write.
     @discardableResult
     public func store(_ value: Value, ifVersion version: Int32) async throws -> Stat {
         let data = try codec.encode(value)

@@ -68,8 +68,8 @@ public struct ReadyConfiguration: Sendable {
 
     /// Replaces the current configuration.
     ///
-    /// If several clients publish at once, the last to start wins, and the others then start again.
-    /// After an incomplete change there is no configuration until somebody publishes again.
+    /// If several clients publish at once, the client that started last wins, and the others then
+    /// retry. After an incomplete change there is no configuration until a client publishes again.
     ///
     /// - Parameters:
     ///   - entries: the data by name. A name that contains a slash or equals the `ready` node's

@@ -1,8 +1,8 @@
 public import AviaryClient
 
 /// A node for information that is not known yet, such as the address of a master that a scheduler
-/// has not placed yet. All participants know the path. The master fills in the information, the
-/// workers wait for it, and deleting the node tells everyone that the job is over.
+/// has not placed yet. All participants know the path. The master writes the information, the
+/// workers wait for it, and deleting the node notifies all participants that the job is over.
 ///
 /// Layout: one node, empty until it is filled. Writes: one to open, one to fill, one to close.
 /// Notifications: one per write for each reader.

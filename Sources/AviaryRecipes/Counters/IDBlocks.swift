@@ -19,8 +19,8 @@ public final class IDBlocks: Sendable {
 
     /// The next number.
     ///
-    /// - Throws: the errors of ``SharedCounter/add(_:)``, except that an unknown outcome only skips
-    ///   a block.
+    /// - Throws: the errors of ``SharedCounter/add(_:)``, except for an unknown outcome, after
+    ///   which another block is reserved.
     public func next() async throws -> Int64 {
         if let number = take() { return number }
         // One task fetches a block for all waiters. Lock a child path, because the counter locks

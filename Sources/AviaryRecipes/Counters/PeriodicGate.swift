@@ -2,8 +2,8 @@ public import AviaryClient
 
 /// Lets only one of many processes run a task in each period, such as once a day.
 ///
-/// Layout: a node whose modification time shows when a process last passed. Writes: one per period,
-/// plus one per process and period to read the leader's clock. Notifications: none.
+/// Layout: a node whose modification time records when a process last passed the gate. Writes: one
+/// per period, plus one per process and period to read the leader's clock. Notifications: none.
 public struct PeriodicGate: Sendable {
     public let path: Path
     private let zk: ZooKeeper
@@ -19,7 +19,8 @@ public struct PeriodicGate: Sendable {
     public enum Passage: Hashable, Sendable {
         /// This process may do the work. No other process passes for one period.
         case passed
-        /// Another process has passed. The value is the time until the gate opens again.
+        /// Another process has passed the gate in this period. The value is the time until the gate
+        /// opens again.
         case closed(Duration)
     }
 
@@ -49,8 +50,9 @@ public struct PeriodicGate: Sendable {
         }
     }
 
-    /// Runs `body` each time that this process passes, until the task is cancelled or `body`
-    /// throws. If it is unknown whether this process passed, the period is skipped, and logged.
+    /// Runs `body` each time that this process passes the gate, until the task is cancelled or
+    /// `body` throws. If a lost reply leaves it unknown whether this process passed, the period is
+    /// skipped and a notice is logged.
     public func run(_ body: () async throws -> Void) async throws {
         while true {
             switch try await zk.withRetries(RetryPolicy(), passOrReport) {

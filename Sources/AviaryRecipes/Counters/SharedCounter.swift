@@ -1,12 +1,12 @@
 public import AviaryClient
 
-/// A number to which many processes add.
+/// A counter that many processes can update atomically.
 ///
 /// Layout: the node's data, in one of the forms of ``Encoding``. Writes: one for each change, more
-/// under contention. Notifications: one for each value that a reader of ``updates`` takes.
+/// under contention. Notifications: one for each value that a reader of ``updates`` consumes.
 public struct SharedCounter: Sendable {
-    /// The encoding of the number in the node. All processes must use the same encoding: four
-    /// digits of text are also a valid ``int32``.
+    /// The encoding of the number in the node. All processes must use the same encoding, because a
+    /// mismatch can go undetected: four digits of text also parse as an ``int32``.
     public enum Encoding: Sendable {
         /// Eight bytes, as in Curator's `DistributedAtomicLong`.
         case int64
@@ -37,7 +37,7 @@ public struct SharedCounter: Sendable {
 
     /// Adds a number, which may be negative.
     ///
-    /// - Returns: the sum, which no other addition returns.
+    /// - Returns: the counter's value immediately after this addition.
     /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the reply was lost and the value
     ///   does not show whether the number was added.
     ///   ``RecipeError/numbersExhausted(_:)`` if the sum does not fit the encoding.

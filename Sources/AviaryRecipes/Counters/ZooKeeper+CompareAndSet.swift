@@ -1,7 +1,8 @@
 import AviaryClient
 
 extension ZooKeeper {
-    /// Writes a persistent node at most once, if it is unchanged, or creates it if `old` is nil.
+    /// Writes a persistent node if its version still matches `old`, or creates the node if `old` is
+    /// nil. The write is applied at most once.
     ///
     /// - Returns: false, after backing off, if nothing was written and the caller should read again.
     /// - Throws: ``RecipeError/outcomeUnknown(_:)``, or the client's error.

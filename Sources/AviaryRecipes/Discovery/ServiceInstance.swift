@@ -1,6 +1,7 @@
 import AviaryClient
 
-/// The address of a service, with the contents and the JSON of Curator's `ServiceInstance`.
+/// One instance of a service and its address, with the same fields and JSON format as Curator's
+/// `ServiceInstance`.
 public struct ServiceInstance: Hashable, Identifiable, Sendable {
     /// How long an instance remains registered.
     public enum Kind: String, Hashable, Sendable {
@@ -17,7 +18,8 @@ public struct ServiceInstance: Hashable, Identifiable, Sendable {
     }
 
     public var name: String
-    /// Use a new id for each registration: Curator's caches do not notice new data under an old id.
+    /// The instance's id. Use a new id for each registration, because Curator's caches do not
+    /// detect new data under an existing id.
     public var id: String
     public var address: String?
     public var port: Int32?

@@ -1,12 +1,12 @@
 import AviaryClient
 import Synchronization
 
-/// Returns instances of one service without a request. Create it with
-/// ``ServiceRegistry/withProvider(of:_:)``.
+/// Provides the instances of one service from a local cache, without sending requests. Create it
+/// with ``ServiceRegistry/withProvider(of:_:)``.
 ///
-/// While disconnected, it continues with the last known instances. Curator's clients delete their
-/// instances and create them again with each new connection, so wait a moment before you act on a
-/// missing instance.
+/// While disconnected, the provider returns the last known instances. Curator's clients delete and
+/// recreate their instances on every reconnect, so wait briefly before acting on a missing
+/// instance.
 public final class ServiceProvider: Sendable {
     public let name: String
     private let cache: TreeCache

@@ -27,7 +27,7 @@ public struct ServiceRegistry: Sendable {
     ///
     /// - Parameter body: is cancelled when the session ends; start again with a new session.
     /// - Throws: ``RecipeError/nameTaken(_:)``; `.invalidArgument` for an instance that is not
-    ///   ``ServiceInstance/Kind/dynamic``; the client's error, or what `body` throws.
+    ///   ``ServiceInstance/Kind/dynamic``; the client's error, or the error of `body`.
     public func withInstance<Result: Sendable>(
         _ instance: ServiceInstance,
         @_inheritActorContext _ body: @escaping @Sendable (ListedInstance) async throws -> Result
@@ -125,7 +125,7 @@ public struct ServiceRegistry: Sendable {
     }
 }
 
-/// The contents of a service's nodes.
+/// The instances of a service, parsed from its nodes.
 public struct ServiceInstances: Hashable, Sendable {
     /// The instances, the oldest registration first.
     public var instances: [ServiceInstance] = []

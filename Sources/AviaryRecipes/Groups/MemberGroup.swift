@@ -41,12 +41,13 @@ public struct MemberGroup: Sendable {
 
     /// Joins, runs `body`, and leaves, even in a cancelled task.
     ///
-    /// The membership belongs to one session. When the session ends, `body` is cancelled; start
-    /// again with another session. Within a session the node is created again if somebody deletes
-    /// it.
+    /// The membership belongs to one session. When the session ends, `body` is cancelled; join
+    /// again with a new session. While the session lives, the node is recreated if another client
+    /// deletes it.
     ///
-    /// An `id` with ``MemberNames/id`` is exclusive, and is confirmed through the leader as a
-    /// ``Grant`` is: `body` is cancelled before the session can expire.
+    /// With ``MemberNames/id``, only one member at a time can have a given `id`. Like a ``Grant``,
+    /// its ownership is confirmed through the leader, so `body` is cancelled before the session can
+    /// expire.
     ///
     /// - Parameters:
     ///   - id: nil lets the server assign a sequential id, such as `member-0000000007`.

@@ -1,11 +1,11 @@
 import AviaryClient
 
-/// The names of the members' nodes.
+/// The naming scheme for members' nodes.
 public enum MemberNames: Sendable {
-    /// `<id>`, as in Curator's `GroupMember`. The data is the member's own.
+    /// `<id>`, as in Curator's `GroupMember`. The node holds the member's data.
     case id
-    /// `<hex>-<id>`, as in kazoo's `ShallowParty`. The data is the member's own; kazoo leaves it
-    /// empty.
+    /// `<hex>-<id>`, as in kazoo's `ShallowParty`. The node holds the member's data; kazoo leaves
+    /// it empty.
     case shallowParty
     /// `<hex>__party__`, as in kazoo's `Party`. The data is the id, so members cannot have data of
     /// their own.

@@ -1,11 +1,12 @@
 public import AviaryClient
 import Synchronization
 
-/// An ephemeral node that exists while a closure runs: if somebody deletes it, this session creates
-/// it again.
+/// An ephemeral node that exists while a closure runs. If another client deletes the node, this
+/// session recreates it.
 ///
-/// The node is not a lock: a process that is cut off keeps running until it learns that its session
-/// has expired. For a name that only one process may use, join a ``MemberGroup`` with an id.
+/// The node is not a lock: a process that is partitioned from the ensemble keeps running until it
+/// learns that its session has expired. For a name that only one process may use, join a
+/// ``MemberGroup`` with an id.
 ///
 /// Layout: the node itself, ephemeral, as in Curator's `PersistentNode`. Writes: one to create it,
 /// one to delete it. Notifications: one for each change of the node.
@@ -13,7 +14,7 @@ public final class PersistentNode: Sendable {
     private struct State {
         var data: [UInt8]
         var node: CreatedNode
-        /// The same node, if it is confirmed through the leader.
+        /// The handle for confirming the node through the leader; nil unless the name is exclusive.
         var held: HeldNode?
     }
 
@@ -73,7 +74,8 @@ public final class PersistentNode: Sendable {
             }
         }
         try await zk.release(node.state.withLock { $0.node })
-        // The release has waited for the ensemble, so the reason for a loss may be known by now.
+        // `release` has waited for the ensemble, so the client may know by now that the loss was
+        // caused by session expiry.
         if case .failure(RecipeError.lockLost(nil)) = result, naming == .exclusive,
             zk.state == .expired
         {
@@ -109,8 +111,8 @@ public final class PersistentNode: Sendable {
         try await setData(Array(text.utf8))
     }
 
-    /// Writes the newest data. If the node is gone, `keep` creates it with that data, or cancels
-    /// the body.
+    /// Writes the latest data. Does nothing if the node was deleted, because `keep` then either
+    /// recreates it with that data or cancels the body.
     private func write(_ scope: Retry.Scope) async throws(ClientError) {
         try await zk.serialized(on: path) { () throws(ClientError) in
             try await zk.retrying(scope, conflicts: [.noNode, .badVersion]) {
@@ -141,7 +143,8 @@ public final class PersistentNode: Sendable {
             ])
     }
 
-    /// If the node was deleted, waits until `keep` has created it again.
+    /// Confirms the node through the leader. If the node was deleted, retries until `keep` has
+    /// recreated it.
     private func confirm(after last: ContinuousClock.Instant) async throws(ClientError)
         -> ContinuousClock.Instant
     {

@@ -11,8 +11,8 @@ public struct PersistentTTLNode: Sendable {
     private let zk: ZooKeeper
     private let ttl: Duration
 
-    /// - Parameter ttl: how long the node remains after its owner has gone. By default, the server
-    ///   looks for such nodes every minute.
+    /// - Parameter ttl: how long the node remains after its owner has stopped. By default, the
+    ///   server checks for expired nodes every minute.
     public init(_ zk: ZooKeeper, at path: Path, ttl: Duration) {
         self.zk = zk
         self.path = path

@@ -1,7 +1,7 @@
 extension JSON {
     /// Decodes a value of this type. Unknown members are ignored.
     ///
-    /// - Throws: `DecodingError`, or the error of the type.
+    /// - Throws: `DecodingError`, or any error from the type's `init(from:)`.
     public func decode<Value: Decodable>(as type: Value.Type = Value.self) throws -> Value {
         try ValueDecoder(json: self).decode(type)
     }

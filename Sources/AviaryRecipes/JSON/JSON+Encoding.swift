@@ -1,8 +1,8 @@
 extension JSON {
     /// Encodes a value.
     ///
-    /// - Throws: `EncodingError` for a number that JSON cannot represent, or the error of the
-    ///   value.
+    /// - Throws: `EncodingError` for a number that JSON cannot represent, or any error from the
+    ///   value's `encode(to:)`.
     public init(encoding value: some Encodable) throws {
         let target = EncodedValue()
         try ValueEncoder(target: target).encode(value)
@@ -10,7 +10,7 @@ extension JSON {
     }
 }
 
-/// A value while it is being encoded: containers add to it in any order.
+/// A partially encoded value, to which encoding containers can add in any order.
 private final class EncodedValue {
     enum Content {
         case nothing

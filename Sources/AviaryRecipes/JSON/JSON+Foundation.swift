@@ -4,7 +4,8 @@
     import Foundation
 #endif
 
-/// The types that `JSONEncoder` and `JSONDecoder` treat specially, in the same forms.
+/// Conversions for the Foundation types that `JSONEncoder` and `JSONDecoder` treat specially, using
+/// the same representations.
 extension JSON {
     init?(foundationValue value: some Encodable) {
         switch value {
@@ -15,8 +16,8 @@ extension JSON {
         }
     }
 
-    /// Converts the JSON to one of these Foundation types. Returns nil for other types, and for the
-    /// forms that the types decode themselves.
+    /// Converts the JSON to a `URL`, `Data` or `Decimal`. Returns nil for other types, and for JSON
+    /// that should be left to the type's own `Decodable` implementation.
     func foundationValue(of type: Any.Type) -> Any? {
         switch self {
         case .string(let text) where type == URL.self: URL(string: text)

@@ -1,4 +1,4 @@
-/// A JSON value that is written as it was read: numbers keep their digits, and members their order.
+/// A JSON value that round-trips: numbers keep their digits, and object members keep their order.
 public enum JSON: Hashable, Sendable {
     case null
     case bool(Bool)
@@ -66,7 +66,7 @@ extension JSON: ExpressibleByStringLiteral, ExpressibleByIntegerLiteral,
     }
 }
 
-/// Where a text is not valid JSON, and why.
+/// The position and cause of a JSON syntax error.
 public struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The position in bytes.
     public var offset: Int

@@ -1,4 +1,4 @@
-/// Reads one JSON text, by RFC 8259.
+/// Parses one JSON document according to RFC 8259.
 struct JSONParser {
     private let text: [UInt8]
     /// Whether to accept a byte-order mark and trailing commas, as `JSONDecoder` does.

@@ -9,7 +9,8 @@ public import AviaryClient
 /// }
 /// ```
 ///
-/// <doc:Leaders> describes its nodes, its writes, and the recipes that it competes with.
+/// <doc:Leaders> describes its nodes, its writes, and the Curator and kazoo recipes that can take
+/// part in the same election.
 public struct LeaderLatch: Sendable {
     /// The Curator or kazoo recipe to interoperate with. Use one layout per path: different layouts
     /// do not exclude each other.
@@ -26,8 +27,8 @@ public struct LeaderLatch: Sendable {
     public var path: Path { queue.path }
     private let queue: LockQueue
 
-    /// - Parameter id: what others see of this process, such as its address; nil for
-    ///   ``LockOptions/data``.
+    /// - Parameter id: the description of this process that other participants see, such as its
+    ///   address; nil uses ``LockOptions/data``.
     public init(
         _ zk: ZooKeeper, at path: Path, id: String? = nil, layout: Layout = .latch,
         options: LockOptions = LockOptions()
@@ -40,10 +41,10 @@ public struct LeaderLatch: Sendable {
     }
 
     /// Waits for leadership, runs `body` while this process leads, and resigns. Calling the method
-    /// again joins the end of the queue.
+    /// again rejoins the election at the end of the queue.
     ///
-    /// `body` is cancelled if leadership is lost, or cannot be confirmed in time, before another
-    /// process leads.
+    /// If leadership is lost, or cannot be confirmed in time, `body` is cancelled before another
+    /// process can become the leader.
     ///
     /// - Parameters:
     ///   - timeout: the limit for the wait, not for `body`.

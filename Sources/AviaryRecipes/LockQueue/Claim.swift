@@ -13,7 +13,7 @@ enum Claim: Sendable {
     /// Whether the claim conflicts only with writers.
     var isShared: Bool { self == .read }
 
-    /// The names of the nodes, to which the server appends numbers.
+    /// The node name prefixes, to which the server appends sequence numbers.
     func names(_ layout: LockLayout, _ id: ProtectionID) -> [String] {
         switch layout {
         case .curator: ["_c_\(id)-\(curatorMark)"]
@@ -50,10 +50,11 @@ struct ContenderName: Hashable, Sendable {
     private let kind: Kind
 
     var isShared: Bool { kind == .reader }
-    /// Whether deleting the node always vacates its position in the queue.
+    /// Whether deleting the node always vacates its position in the queue. False for a writer,
+    /// which may have left a reader's node in that position by downgrading.
     var leavesNobody: Bool { kind != .writer }
 
-    // kazoo uses the same name for mutexes and writers.
+    // kazoo uses `__lock__` for both mutexes and writers, so that name counts as a writer.
     private static let marks: [(String, Kind)] = [
         ("-lock-", .mutex), ("-latch-", .mutex), ("-lease-", .mutex), ("__lock__", .writer),
         ("__WRIT__", .writer), ("__rlock__", .reader), ("__READ__", .reader),
@@ -81,7 +82,7 @@ struct ContenderName: Hashable, Sendable {
 
     private static func kind(_ name: Substring) -> Kind? {
         if let mark = marks.first(where: { name.hasSuffix($0.0) }) { return mark.1 }
-        // ZooKeeper's own locks: x-<session>-.
+        // The lock recipes that ship with ZooKeeper use the prefix `x-<session>-`.
         return name.hasPrefix("x-") && name.hasSuffix("-") && name.utf8.count > 3 ? .mutex : nil
     }
 }

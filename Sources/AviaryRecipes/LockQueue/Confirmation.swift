@@ -1,8 +1,8 @@
 import AviaryClient
 import Synchronization
 
-/// When the ensemble's leader last confirmed that a session holds something exclusively, and so how
-/// long no other session can hold it.
+/// Tracks when the ensemble's leader last confirmed this session's exclusive ownership of a
+/// resource. That time determines how long no other session can own the resource.
 final class Confirmation: Sendable {
     /// The number of confirmations per session timeout.
     static let countInTimeout = 6
@@ -32,8 +32,9 @@ final class Confirmation: Sendable {
 
     /// Confirms periodically until the task is cancelled.
     ///
-    /// - Parameter confirm: given the last confirmation, checks through the leader and returns the
-    ///   new one. A session's holders share one check, by reusing a result after that instant.
+    /// - Parameter confirm: takes the time of the last confirmation, checks through the leader, and
+    ///   returns the time of the new confirmation. It may reuse any check sent after the given
+    ///   time, so that all holders in a session share one check.
     func renew(
         _ confirm: (ContinuousClock.Instant) async throws(ClientError) -> ContinuousClock.Instant
     ) async throws(ClientError) {

@@ -35,7 +35,8 @@ extension ZooKeeper {
         var contenders: [Contender] = []
         var areAllReaders = true
         for node in try await readNodes(queue.map { path / $0.name }) {
-            // One transaction creates both nodes of `LockLayout.both`.
+            // `LockLayout.both` creates two nodes per contender in one transaction, so skip a node
+            // with the same czxid as the previous one.
             guard let name = ContenderName(node.path.lastComponent),
                 contenders.last?.token != node.stat.czxid.rawValue
             else { continue }

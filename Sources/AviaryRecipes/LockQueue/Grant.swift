@@ -16,7 +16,7 @@ public struct Grant: Sendable {
     /// lower than the highest it has seen. After a downgrade it is still the writer's token.
     public var token: Int64 { hold.token.rawValue }
 
-    /// The node that represents the lock. Operators delete it to break the lock.
+    /// The node that represents the lock. An operator can delete it to force the lock's release.
     public var node: Path { hold.nodes[0].path }
 
     /// Whether the grant is still held, judged by the time since the last confirmation. Sends no
@@ -32,8 +32,8 @@ public struct Grant: Sendable {
 
     /// Makes a transaction fail unless the lock's node exists. For an ``ExclusiveClaim``, see <doc:Stores>.
     ///
-    /// A failed fence is a lost lock: the transaction throws `.refused(.noNode)`, the body is
-    /// cancelled, and the call that runs the body throws ``RecipeError/lockLost(_:)``.
+    /// If the check fails, the lock counts as lost: the transaction throws `.refused(.noNode)`, the
+    /// body is cancelled, and the call that runs the body throws ``RecipeError/lockLost(_:)``.
     public func fence(_ multi: inout Multi) {
         if hold.isNameReused {
             multi.check(hold.nodes[0]) { [hold] in hold.isValid }
@@ -45,7 +45,7 @@ public struct Grant: Sendable {
         }
     }
 
-    /// Yields when another client asks for the lock, as Curator does by writing `__REVOKE__` to the
-    /// node. The request has no effect unless you consume this stream.
+    /// Yields when another client requests the lock's release, as Curator does by writing
+    /// `__REVOKE__` to the node. The request has no effect unless you consume this stream.
     public var revocations: AsyncStream<Void> { hold.revocations }
 }

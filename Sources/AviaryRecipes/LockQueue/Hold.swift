@@ -10,8 +10,8 @@ final class Hold: Sendable {
 
     private struct State {
         var isLost = false
-        /// Why the hold was lost. Also nil if the hold was lost because it was not confirmed in
-        /// time.
+        /// Why the hold was lost; nil if it has not been lost, or was lost because it could not be
+        /// confirmed in time.
         var loss: ClientError?
         var isRevoked = false
         var revocations: [AsyncStream<Void>.Continuation] = []
@@ -128,7 +128,7 @@ extension Hold {
     /// `isWatched`: whether `keep` already enforces the confirmation deadline. A reentrant body may
     /// outlive `keep`, and so needs its own timer.
     ///
-    /// - Throws: ``RecipeError/lockLost(_:)`` once the body has ended, or what the body throws.
+    /// - Throws: ``RecipeError/lockLost(_:)`` once the body has ended, or the error of the body.
     func run<Result: Sendable>(
         _ body: @escaping @Sendable (Grant) async throws -> Result, isWatched: Bool = false
     ) async throws -> Result {
@@ -151,7 +151,8 @@ extension Hold {
             }
             defer { group.cancelAll() }
             while let outcome = await group.nextResult() {
-                // The loss takes precedence, because it may be what has ended the body.
+                // Report the loss instead of the body's result, because the loss may have caused
+                // the body to end.
                 if state.withLock({ $0.isLost }) {
                     group.cancelAll()
                     while await group.nextResult() != nil {}
@@ -172,8 +173,8 @@ extension Hold {
 // MARK: Monitoring
 
 extension Hold {
-    /// Runs `work`, which runs the first body, while confirming and watching the hold. Then
-    /// releases the hold before any other cleanup, because other clients are waiting.
+    /// Runs `work`, which runs the outermost body, while confirming the hold and watching its
+    /// nodes. Then releases the hold before any other cleanup, because other clients are waiting.
     func keep<Result: Sendable>(
         _ suspension: LockOptions.Suspension, _ work: () async throws -> Result,
         finally leave: () async throws -> Void

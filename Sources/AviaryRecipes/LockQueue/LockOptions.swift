@@ -2,7 +2,7 @@ public import AviaryClient
 
 /// Options of locks, semaphores and leaders.
 public struct LockOptions: Sendable {
-    /// What happens to a body when its session's connection is lost.
+    /// How a running body is affected when its session's connection is lost.
     public enum Suspension: Sendable {
         /// The body continues as long as the lock can be confirmed in time, across reconnects.
         case goOn
@@ -36,7 +36,7 @@ public struct LockOptions: Sendable {
 
 /// The node naming scheme, which determines the clients that a lock is compatible with.
 ///
-/// Every layout waits for nodes with any of the known names.
+/// With any layout, a lock also waits for nodes that were named by the other layouts.
 public enum LockLayout: Sendable {
     /// Compatible with Curator, go-zookeeper, ZooKeeper's own C lock, and kazoo (with a one-line
     /// subclass).

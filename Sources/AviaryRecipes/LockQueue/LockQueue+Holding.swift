@@ -29,14 +29,15 @@ extension LockQueue {
             if case .failure(RecipeError.timedOut) = result { hasTimedOut = true }
             return try result.get()
         } finally: {
-            // If an inner lock timed out, releasing this outer lock must not delay that error.
+            // If the body timed out waiting for a nested lock, do not delay that error by waiting
+            // for this lock's release.
             try await zk.within(hasTimedOut ? .nanoseconds(1) : nil) { _ in try await leave(ticket)
             }
         }
     }
 
-    /// The hold that this task or an ancestor already has on this path, with one more body
-    /// registered.
+    /// Returns the hold that this task or an ancestor task already has on this path, after
+    /// registering one more body with it; nil if there is no such hold.
     func heldByTask() throws(ClientError) -> Hold? {
         let held = Hold.ofTask.last { $0.zk === zk && $0.queue == path && !$0.isOver }
         guard let hold = held else { return nil }

@@ -34,7 +34,8 @@ struct LockQueue: Sendable {
     ///
     /// - Parameters:
     ///   - mayBlock: if false, throws ``RecipeError/timedOut`` instead of waiting.
-    ///   - obstacle: given all node names and the caller's own, returns what to wait for, or nil.
+    ///   - obstacle: takes the names of all nodes and of the caller's own nodes. Returns a closure
+    ///     that waits for the blocking condition to change, or nil if the caller may acquire.
     func take(
         mayBlock: Bool, obstacle: (_ names: [String], _ own: [String]) async throws -> Obstacle?
     ) async throws -> Ticket {
@@ -112,7 +113,7 @@ extension LockQueue {
 
     /// Creates the nodes atomically, and recovers from a lost reply by the id in each name.
     ///
-    /// `others`: nodes that must exist for the creation to succeed.
+    /// `others` are nodes that must exist for the creation to succeed.
     func create(
         _ names: [String], _ id: ProtectionID, _ mode: CreateMode, with others: [CreatedNode] = []
     ) async throws(ClientError) -> [CreatedNode] {
@@ -161,7 +162,8 @@ extension LockQueue {
                 guard mayBlock else { throw RecipeError.timedOut }
                 if try await wait(), isFresh(ticket), ticket.isUntouched { return true }
             } else if .now < ticket.confirmed + zk.negotiatedTimeout / 3 {
-                // After a longer delay, too little time would be left for the next confirmation.
+                // Acquire only if the last confirmation is recent. Otherwise too little time would
+                // be left for the next one, so list the children again after a sync.
                 return true
             }
             names = try await children(&ticket)
@@ -186,7 +188,7 @@ extension LockQueue {
             ticket.confirmed = sentAt
             return replies[0]
         } catch {
-            // The parent is gone, and our nodes with it.
+            // The parent was deleted, so our nodes no longer exist either.
             if error.refusal == .noNode { return [] }
             throw error
         }
@@ -221,7 +223,7 @@ extension LockQueue {
         nodes.map { zk.submit(.getDataAndWatch($0.path), timeout: .unlimited) }
     }
 
-    /// - Returns: false if a node is gone already.
+    /// - Returns: false if one of the nodes has already been deleted.
     func keep(
         _ watches: [Pending<Watched<NodeData>>], in ticket: inout Ticket
     ) async throws(ClientError) -> Bool {
@@ -239,8 +241,9 @@ extension LockQueue {
 
     /// Waits for an event on another contender's node.
     ///
-    /// - Returns: whether it was a live deletion event. Events missed while disconnected arrive
-    ///   without a zxid and out of order, so our own node may be gone too.
+    /// - Returns: whether the event was a deletion that was reported as it happened. Events missed
+    ///   while disconnected arrive without a zxid and out of order, so they do not rule out that
+    ///   our own node was deleted too.
     private func isDeleted(_ other: Path) async throws -> Bool {
         let watched: Watched<NodeData>
         do throws(ClientError) {

@@ -1,6 +1,7 @@
 import AviaryClient
 
-/// A position in a `LockQueue`: the node or nodes with which this session waits and then holds.
+/// A position in a `LockQueue`: this session's node or nodes, both while it waits for the lock and
+/// while it holds the lock.
 struct Ticket: Sendable {
     /// One node, or two with consecutive numbers.
     let nodes: [CreatedNode]

@@ -1,6 +1,7 @@
 import AviaryClient
 
-/// Nodes whose names are reused. Such a node is identified by its czxid, never by its path alone.
+/// Operations on nodes whose paths are reused by successive owners. Such a node is identified by
+/// its czxid, never by its path alone.
 extension ZooKeeper {
     /// Creates an ephemeral node of this session.
     func createOwn(
@@ -33,9 +34,9 @@ extension ZooKeeper {
         }
     }
 
-    /// Waits until a node is deleted, even if another takes its place at once.
+    /// Waits until a node is deleted, even if a new node is immediately created at the same path.
     ///
-    /// - Parameter czxid: identifies the node; nil for the one that exists now.
+    /// - Parameter czxid: identifies the node; nil selects the node currently at the path.
     func untilGone(_ path: Path, czxid: Zxid? = nil) async throws(ClientError) {
         var czxid = czxid
         while true {
@@ -46,12 +47,13 @@ extension ZooKeeper {
         }
     }
 
-    /// Deletes a node, but not a successor with the same name. Retries after connection loss, and
+    /// Deletes a node, but not a later node with the same path. Retries after connection loss, and
     /// ignores cancellation.
     ///
-    /// Servers cannot compare a czxid, so a node that replaces it between the check and the delete is at risk.
+    /// Servers cannot check a czxid, so a race remains: if the node is replaced between the
+    /// client's check and the delete, the new node may be deleted.
     ///
-    /// - Parameter czxid: identifies the node; nil for the one that exists now.
+    /// - Parameter czxid: identifies the node; nil selects the node currently at the path.
     func deleteOnce(_ path: Path, czxid: Zxid? = nil) async throws(ClientError) {
         try await shielded { [self] () throws(ClientError) in
             var czxid = czxid
@@ -62,7 +64,8 @@ extension ZooKeeper {
                         stat.czxid == czxid ?? stat.czxid
                     else { return }
                     czxid = stat.czxid
-                    // A delete queued until the next connection would rely on a stale check.
+                    // While disconnected, the delete would be queued until the next connection, and
+                    // the czxid check would be stale by then. Retry from the check instead.
                     guard state.isConnected else { throw ClientError(.connectionLost) }
                     try await submit(.delete(path, version: stat.version), scope: .cleanup).value
                 }

@@ -1,6 +1,7 @@
 public import AviaryClient
 
-/// A mutex for Swift, Java and Python, with one holder at a time, granted in request order.
+/// A distributed mutex that interoperates with Java and Python clients. It is granted in request
+/// order.
 ///
 /// ```swift
 /// try await Lock(zk, at: "/locks/report").withLock { grant in
@@ -11,7 +12,8 @@ public import AviaryClient
 /// The lock is reentrant: within `body`, the same task and its children can take it again without
 /// waiting.
 ///
-/// <doc:Locks> describes its nodes, its writes, and the clients that it excludes.
+/// <doc:Locks> describes its nodes, its writes, and the other clients' locks that it is compatible
+/// with.
 public struct Lock: Sendable {
     public var path: Path { queue.path }
     private let queue: LockQueue

@@ -1,6 +1,6 @@
 public import AviaryClient
 
-/// Several locks at once, all or none.
+/// A set of locks that are held together: either all are acquired, or none.
 ///
 /// The locks are acquired in path order, so that two overlapping sets never deadlock. See
 /// <doc:Locks>.

@@ -5,7 +5,8 @@ public import AviaryClient
 /// Readers do not overtake a waiting writer. A writer may also read. A reader cannot become a
 /// writer: two readers that tried would deadlock.
 ///
-/// <doc:Locks> describes its nodes, its writes, and the clients that it excludes.
+/// <doc:Locks> describes its nodes, its writes, and the other clients' locks that it is compatible
+/// with.
 public struct ReadWriteLock: Sendable {
     public var path: Path { writers.path }
     private let readers: LockQueue
@@ -22,8 +23,8 @@ public struct ReadWriteLock: Sendable {
     /// Runs `body` together with other readers. Timeouts, cancellation and errors are the same as
     /// for ``Lock/withLock(timeout:_:)``.
     ///
-    /// Readers' tokens are unordered among themselves. Compare them with the highest writer token,
-    /// and do not store them.
+    /// Readers' fencing tokens are not ordered among themselves. A protected resource should
+    /// compare a reader's token with the highest writer token that it has seen, but not record it.
     public func withReadLock<Result: Sendable>(
         timeout: Duration? = nil,
         @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
@@ -45,7 +46,7 @@ public struct ReadWriteLock: Sendable {
     /// Runs `write` exclusively, then downgrades and runs `read` alongside other readers. No writer
     /// can intervene.
     ///
-    /// The grant of `read` has a different node, but the writer's token.
+    /// The grant passed to `read` has a different node, but the same token as the write grant.
     ///
     /// - Parameters:
     ///   - timeout: the limit for the wait before `write`; there is no other wait.
@@ -87,8 +88,8 @@ public struct ReadWriteLock: Sendable {
 
 extension LockQueue {
     /// Downgrades: creates reader nodes with the writer's sequence numbers, so that the next writer
-    /// stays behind them. The ticket keeps the writer's token, because its own czxid is higher than
-    /// the next writer's.
+    /// stays behind them. The new ticket keeps the writer's token, because the reader nodes' czxid
+    /// can be higher than the next writer's token.
     ///
     /// The creation requires the writer's nodes to exist; otherwise the next writer may have
     /// started.

@@ -5,8 +5,8 @@ public import AviaryClient
 ///
 /// <doc:Locks> describes its nodes and its writes.
 public struct Semaphore: Sendable {
-    /// The number of leases. It is not stored: if the users of a semaphore disagree, the largest
-    /// limit wins.
+    /// The number of leases. The semaphore does not store it, so if its clients pass different
+    /// limits, the largest one takes effect.
     public enum Limit: Sendable {
         case fixed(Int)
         /// A limit stored in a node, in the format of Curator's `SharedCount`: four bytes,
@@ -69,8 +69,8 @@ public struct Semaphore: Sendable {
     /// The current holders.
     public func holders() async throws(ClientError) -> [Contender] {
         var all = try await zk.contenders(at: leases.path, capacity: .max)
-        // The first waiter already has a lease node, and holds the inner lock until a lease is
-        // free.
+        // Exclude the first waiter. It has already created its lease node, and is recognizable
+        // because it holds the inner lock until a lease is free.
         guard let last = all.last, let turn = try await zk.contenders(at: turns.path).first else {
             return all
         }
@@ -98,8 +98,8 @@ public struct Semaphore: Sendable {
         }
     }
 
-    /// kazoo's semaphore keeps its leases directly under the path, so neither implementation would
-    /// count the other's leases.
+    /// Throws if the path has children from another recipe. kazoo's semaphore keeps its leases
+    /// directly under the path, so neither implementation would count the other's leases.
     private func refuseOtherRecipes() async throws {
         let names = try await zk.readIfExists(.getChildren(path)) ?? []
         if let foreign = names.first(where: { $0 != "locks" && $0 != "leases" }) {

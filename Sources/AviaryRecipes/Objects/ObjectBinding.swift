@@ -1,7 +1,7 @@
 /// Two properties that refer to each other, such as a network's ports and a port's network. An
 /// ``ObjectStore`` updates each property when the other changes.
 public struct ObjectBinding: Sendable {
-    /// What happens to the objects that a deleted object refers to.
+    /// How deleting an object affects the objects that it refers to.
     public enum OnDelete: Hashable, Sendable {
         /// Their references to the deleted object are removed.
         case clear
@@ -14,8 +14,8 @@ public struct ObjectBinding: Sendable {
     let sides: [Side]
 
     /// - Parameters:
-    ///   - leftDeletion: what happens when the left object is deleted.
-    ///   - rightDeletion: what happens when the right object is deleted.
+    ///   - leftDeletion: the action to take when the left object is deleted.
+    ///   - rightDeletion: the action to take when the right object is deleted.
     public init<
         Left: StoredObject, LeftMember: References & Sendable,
         Right: StoredObject, RightMember: References & Sendable

@@ -78,7 +78,8 @@ public struct ObjectStore: Sendable {
         nodes(of: type) { [zk] in Codec<Object>.json.readOrReport($0, to: zk) }
     }
 
-    /// Converts each version of a node once.
+    /// Yields the converted nodes of a type after each change. `convert` is called only once for
+    /// each version of a node.
     private func nodes<Value>(
         of type: any StoredObject.Type, _ convert: @escaping @Sendable (CachedNode) -> Value?
     ) -> Updates<[Value]> {

@@ -191,8 +191,9 @@ public final class ObjectTransaction {
         }
     }
 
-    /// The transaction is atomic, so one of its updates can show that it was not applied. A created
-    /// object cannot: another client may have deleted it since.
+    /// Whether a commit whose reply was lost is known not to have been applied. The commit is
+    /// atomic, so checking one existing object that it changes is enough. A newly created object is
+    /// no evidence, because another client may have deleted it since.
     private func isKnownNotApplied(_ error: ClientError, sentAfter seen: Zxid) async throws -> Bool
     {
         let changed = entries.filter { $0.value.isChanged && $0.value.version != nil }

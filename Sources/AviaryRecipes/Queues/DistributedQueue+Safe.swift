@@ -14,8 +14,9 @@ extension DistributedQueue {
     /// ```
     ///
     /// - Parameters:
-    ///   - locks: the parent of a node for each item in progress; the same for all consumers of the
-    ///     queue. It is Curator's `lockPath` and kazoo's `taken`.
+    ///   - locks: the parent of the lock nodes, one for each item in progress. All consumers of the
+    ///     queue must use the same path. It corresponds to Curator's `lockPath` and kazoo's
+    ///     `taken`.
     ///   - body: is cancelled if the item's lock cannot be confirmed, before another process can
     ///     take the item.
     /// - Throws: ``RecipeError/lockLost(_:)`` if another process may have the item by now.
@@ -76,7 +77,8 @@ extension DistributedQueue {
         }
     }
 
-    /// Removes item and lock in one transaction, as long as the lock is this consumer's.
+    /// Removes the item and its lock in one transaction, provided that this consumer still holds
+    /// the lock.
     private func finish(_ found: Found, _ lock: CreatedNode) async throws {
         let item = found.node
         var multi = Multi()

@@ -33,8 +33,8 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
 
     /// Adds an item at the end of the queue, or after the other items with the same priority.
     ///
-    /// - Parameter priority: the lowest comes first. Either all items of a queue have a priority,
-    ///   or none has.
+    /// - Parameter priority: items with the lowest value are taken first. Either all items of a
+    ///   queue must have a priority, or none.
     public func put(_ item: Item, priority: Int32? = nil) async throws {
         let data = layout.frame([try codec.encode(item)])
         let name = path / layout.name(priority: priority)
@@ -95,7 +95,7 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
         return Found(item: item, node: node, rest: rest.isEmpty ? nil : layout.frame(rest))
     }
 
-    /// Offers the items in order, until `attempt` returns a result.
+    /// Calls `attempt` with each item in order, until it returns a result.
     ///
     /// - Parameter listing: the queue's children; nil to use the cached listing while it is valid.
     func first<Result>(

@@ -4,7 +4,8 @@ import DequeModule
 /// The sorted items of a queue at its last listing, so that a consumer need not list the children
 /// for every item.
 struct QueueBacklog: Sendable {
-    /// Reading one item that is gone costs about as much as listing this many names.
+    /// Reading an item that has already been deleted costs about as much as listing this many
+    /// names.
     private static let namesPerRead = 100
 
     private(set) var items: Deque<Path> = []
@@ -13,7 +14,8 @@ struct QueueBacklog: Sendable {
     /// Whether items have priorities, so that a newer item can sort before the listed items.
     private(set) var hasPriorities = false
 
-    /// How many items may turn out to be gone before a new listing is cheaper.
+    /// How many reads of already deleted items to tolerate before listing the children again
+    /// becomes cheaper.
     var missLimit: Int { 2 + items.count / Self.namesPerRead }
 
     /// Loads a listing, unless another task has already loaded a later one.

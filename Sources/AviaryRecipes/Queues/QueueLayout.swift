@@ -1,10 +1,12 @@
-/// The other implementations with which a ``DistributedQueue`` shares its nodes.
+/// The node format of a ``DistributedQueue``, which determines the other queue implementations that
+/// it is compatible with.
 public enum QueueLayout: Sendable {
-    /// `qn-<number>` with the plain item: Curator's `SimpleDistributedQueue`, and the queues that
-    /// come with ZooKeeper. kazoo's queue takes these items too.
+    /// Nodes named `qn-<number>` that hold the item unframed, as in Curator's
+    /// `SimpleDistributedQueue` and the queue recipes that ship with ZooKeeper. kazoo's queue can
+    /// consume these items too.
     case simple
-    /// `queue-<number>` with the item in a frame: Curator's `DistributedQueue`, and with priorities
-    /// its `DistributedPriorityQueue`.
+    /// Nodes named `queue-<number>` that hold the item in Curator's framing, as in Curator's
+    /// `DistributedQueue` or, with priorities, its `DistributedPriorityQueue`.
     case curator
 
     var prefix: String {
@@ -37,7 +39,8 @@ public enum QueueLayout: Sendable {
         }
     }
 
-    /// The items in a node, of which Curator may batch several; nil if the data is malformed.
+    /// Decodes the items in a node's data; Curator may batch several in one node. Returns nil if
+    /// the data is malformed.
     func items(in data: [UInt8]) -> [[UInt8]]? {
         guard self == .curator else { return [data] }
         guard data.starts(with: [0, 1, 0, 1]) else { return nil }

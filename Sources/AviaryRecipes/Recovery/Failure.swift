@@ -1,8 +1,9 @@
 import AviaryClient
 
-/// The failures from which a service recovers, as <doc:Recovery> lists them. Any other error ends it.
+/// The failures from which a service can recover, as listed in <doc:Recovery>. Any other error ends
+/// the service.
 enum Failure {
-    /// A request got no answer, or was rejected for now. The session may be healthy.
+    /// A request got no reply, or was rejected with a transient error. The session may be healthy.
     case lostReply
     /// A lock, leadership, lease, claim or member id is no longer held.
     case lostLock
@@ -16,7 +17,8 @@ enum Failure {
         case is SessionGuard.Loss: self = .lostSession
         case let error as ClientError where error.code == .sessionExpired: self = .lostSession
         case let error as ClientError:
-            // A program that limits its wait for a connection wants to give up.
+            // A timeout of `waitUntilConnected` is not retried, because the caller set that limit
+            // in order to give up.
             guard Retry(zk, .background).isTransient(error), !error.isFromConnectionWait else {
                 return nil
             }

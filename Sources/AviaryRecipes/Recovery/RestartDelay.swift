@@ -1,7 +1,7 @@
 import AviaryClient
 
-/// The delay before work runs again: exponential backoff with jitter, which starts over after the
-/// work has run for a while.
+/// The delay before work is restarted: exponential backoff with jitter. The backoff is reset once
+/// the work has run for longer than `stableTime`.
 struct RestartDelay {
     private let backoff: Backoff
     private let stableTime: Duration

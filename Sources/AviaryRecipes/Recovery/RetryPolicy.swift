@@ -4,7 +4,7 @@ public import AviaryClient
 public struct RetryPolicy: Sendable {
     /// Whether to retry after ``RecipeError/lockLost(_:)`` too.
     public var retriesLostLocks: Bool
-    /// How many times the work runs at most; nil for as long as the session lives.
+    /// The maximum number of attempts; nil retries for as long as the session lives.
     public var maximumAttempts: Int?
     /// The delay between attempts; nil for the session's `ClientConfiguration.backoff`.
     public var backoff: Backoff?

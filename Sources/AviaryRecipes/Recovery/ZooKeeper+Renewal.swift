@@ -2,14 +2,14 @@ public import AviaryClient
 public import Logging
 
 extension ZooKeeper {
-    /// Keeps a service running: runs `body` with a session, and again whenever `body` has lost its
-    /// connection, a lock or its session. <doc:Recovery> has the rules.
+    /// Keeps a service running: runs `body` with a session, and restarts `body` whenever it has
+    /// lost its connection, a lock or its session. See <doc:Recovery> for the rules.
     ///
     /// `body` is cancelled when its session expires, and always ends before it starts again. Restarts are logged,
     /// and back off by `ClientConfiguration.backoff`. In these sessions, awaited reads are retried after a lost
     /// connection.
     ///
-    /// - Returns: the result of `body`, once it returns while its session lives.
+    /// - Returns: the result of `body`, if it returns before its session ends.
     /// - Throws: any other error of `body`, including ``RecipeError/outcomeUnknown(_:)`` and request
     ///   timeouts.
     @discardableResult
@@ -22,13 +22,13 @@ extension ZooKeeper {
             connectString, repeatable: false, configuration: configuration, logger: logger, body)
     }
 
-    /// Keeps a service running, and can also restart it after any lost reply. <doc:Recovery> has the
-    /// rules.
+    /// Keeps a service running, and can also restart it after any lost reply. See <doc:Recovery>
+    /// for the rules.
     ///
     /// With `repeatable`, `body` also runs again after ``RecipeError/outcomeUnknown(_:)``, a request
     /// timeout or throttling. The failed write may have been applied, so `body` must be safe to repeat.
     ///
-    /// - Returns: the result of `body`, once it returns while its session lives.
+    /// - Returns: the result of `body`, if it returns before its session ends.
     /// - Throws: any error of `body` that does not cause a restart.
     @discardableResult
     public static func withSessionRenewal<Result: Sendable>(
@@ -75,8 +75,9 @@ extension ZooKeeper {
         }
     }
 
-    /// Runs `body` again after a lost reply, unless it has left ephemeral nodes behind: it would
-    /// fail to create them again, and only closing the session removes them.
+    /// Runs `body`, and restarts it in the same session after a lost reply. Throws instead if
+    /// `body` has left ephemeral nodes behind, because it would fail to recreate them, and only
+    /// closing the session removes them.
     private func runWhileUsable<Result: Sendable>(
         _ body: @escaping @Sendable (ZooKeeper) async throws -> Result, repeatable: Bool,
         logger: Logger?
@@ -108,14 +109,15 @@ extension ZooKeeper {
         }
     }
 
-    /// Whether a new session can fix the error. If a node still belongs to an earlier session,
-    /// whose life an outage can extend by one timeout, this method waits until the node is deleted.
+    /// Whether a new session can fix the error. If a node still belongs to an earlier session, this
+    /// method waits until the node is deleted. An ensemble outage can keep that session alive for
+    /// one more session timeout.
     private func isCuredByRenewal(_ error: any Error, predecessors: [SessionID]) async -> Bool {
         if Failure(error, in: self) != nil {
             return state != .closed && state != .authenticationFailed
         }
         switch error {
-        // An earlier session has shown that the connect string is right.
+        // An earlier session has connected, so a timeout does not indicate a wrong connect string.
         case let error as ClientError where !predecessors.isEmpty:
             return error.code == .timedOut && !error.isFromConnectionWait
         case RecipeError.nameTaken(let path) where !predecessors.isEmpty:

@@ -1,11 +1,12 @@
 public import AviaryClient
 
 extension ZooKeeper {
-    /// Runs `body`, and again in the same session whenever it fails because of a lost reply: a lost
-    /// connection, a request timeout, throttling, or ``RecipeError/outcomeUnknown(_:)``.
+    /// Runs `body`, and retries it in the same session whenever it fails because of a lost reply: a
+    /// lost connection, a request timeout, throttling, or ``RecipeError/outcomeUnknown(_:)``.
     ///
     /// `body` must be safe to repeat, because the failed write may have been applied. The session
-    /// syncs with the leader before each retry, so `body` can read whether it was.
+    /// syncs with the leader before each retry, so `body` can check with a read whether the write
+    /// took effect.
     ///
     /// - Throws: any other error of `body`, the error of the last attempt that the policy allows, a
     ///   cancellation, or the reason why the session ended.

@@ -2,15 +2,16 @@ public import AviaryClient
 
 /// Numbered blocks of a scarce resource, such as ranges of ports, each leased by one session.
 ///
-/// Unused blocks are leased first, in no particular order, then the block that has been free for
-/// the longest time, so that leftovers of its previous use have time to expire.
+/// Never-used blocks are leased first, in no particular order. After that, the block that has been
+/// free the longest is leased, so that state left over from its previous use has time to expire.
 ///
-/// A lease ends with the session, without a notification. A process that must stop in time takes
-/// blocks within an ``ExclusiveClaim`` of the same session: while its ``Grant`` is valid, the
-/// session and all its leases exist.
+/// A lease ends with the session, and its holder is not notified. A process that must stop using a
+/// block before its lease ends should take blocks inside an ``ExclusiveClaim`` of the same session:
+/// while the claim's ``Grant`` is valid, the session and all its leases exist.
 ///
-/// Layout, as in MidoNet: `<path>/<block>`, persistent, and below it `taken` while it is leased.
-/// Writes: one to take a block, two for a new one, one to return it. Notifications: none.
+/// Layout, as in MidoNet: a persistent `<path>/<block>`, with a child `taken` while the block is
+/// leased. Writes: one to lease a block (two if the block is new), and one to release it.
+/// Notifications: none.
 public struct BlockLeases: Sendable {
     /// A block that belongs to this session until the block is released or the session ends.
     public struct Lease: Hashable, Sendable {
@@ -77,8 +78,9 @@ public struct BlockLeases: Sendable {
         return oldest.0
     }
 
-    /// Removes all blocks, and the order in which they were used, if no block is leased. Call this
-    /// method in a ``PeriodicGate``, so that nodes of unused addresses do not accumulate.
+    /// If no block is leased, deletes all block nodes, which also discards the order in which they
+    /// were used. Call this method from a ``PeriodicGate``, so that the nodes of resources that are
+    /// no longer used do not accumulate.
     ///
     /// - Returns: whether the blocks were removed; after a lost reply, false even if they were.
     public func removeIfUnused() async throws -> Bool {

@@ -1,7 +1,7 @@
 public import AviaryClient
 
-/// A resource with one owner at a time, the first to claim it: which of many controllers is
-/// responsible for a switch, for example.
+/// Exclusive ownership of a resource, granted to the first client that claims it. For example, it
+/// can decide which of several controllers is responsible for a switch.
 ///
 /// The claim is a lock that wakes all waiting clients when it becomes free, and whose single node
 /// names the owner. If many clients wait for one resource, use a ``Lock``.
@@ -20,7 +20,7 @@ public struct ExclusiveClaim: Sendable {
     /// Waits until the resource is free, runs `body`, and releases the resource.
     ///
     /// - Parameters:
-    ///   - data: what others see of the owner.
+    ///   - data: the description of the owner that other clients see.
     ///   - body: receives the proof of ownership, and is cancelled before another client can own
     ///     the resource.
     /// - Throws: ``RecipeError/lockLost(_:)``, the client's error, or the error of `body`.
@@ -31,7 +31,8 @@ public struct ExclusiveClaim: Sendable {
         try await run(data, timeout: nil, body)
     }
 
-    /// The same with a limit for the wait. With zero, the resource is claimed only if it is free.
+    /// Like ``run(_:_:)``, with a timeout for the wait. With zero, the resource is claimed only if
+    /// it is free.
     ///
     /// - Throws: also ``RecipeError/timedOut``.
     public func run<Result: Sendable>(

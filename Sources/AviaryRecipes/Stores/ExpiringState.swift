@@ -1,13 +1,13 @@
 public import AviaryClient
 
-/// State that expires unless it is renewed, and that outlives its writer: the connections that a
-/// router tracks, for the router that takes over, for example.
+/// State that outlives its writer, and expires unless it is renewed. For example, a router can
+/// store its tracked connections here for the router that takes over from it.
 ///
 /// Layout: `<root>/<group>/<key>` with a time to live. Writes: one for each key and group, each
 /// time it is stored. Notifications: none. Servers need `extendedTypesEnabled`.
 ///
-/// Each write goes through the whole ensemble. For thousands per second, use a database made for
-/// that.
+/// Each write is replicated to the whole ensemble. For thousands of writes per second, use a
+/// database designed for that load.
 public struct ExpiringState: Sendable {
     public let root: Path
     private let zk: ZooKeeper
@@ -48,7 +48,7 @@ public struct ExpiringState: Sendable {
         let paths = try await zk.childPaths(of: [root / group])
         if paths.isEmpty { return [:] }
         let now = try await zk.leaderTime(in: root)
-        // The server removes expired nodes only periodically.
+        // Filter out expired nodes, because the server removes them only periodically.
         let nodes = try await zk.readNodes(paths).filter { node in
             .milliseconds(now - node.stat.mtime) < ttl
         }

@@ -1,8 +1,8 @@
 public import AviaryClient
 
 extension OwnedState {
-    /// The state of an object whose owner is named by another node: the state of a port, as
-    /// reported by the host to which it is bound, for example. State from a previous owner is
+    /// Yields the state of an object whose owner is named by another node: for example, a port's
+    /// state as reported by the host that the port is bound to. State from a previous owner is
     /// ignored.
     ///
     /// - Parameters:
@@ -76,7 +76,8 @@ private struct FollowedCopy {
             group.addTask { try await binding.isOutdated() ? .binding : nil }
             if let target { group.addTask { try await target.isOutdated() ? .target : nil } }
             var parts: Set<Part> = []
-            // Also collect the other task's event if it has one, since it is delivered only once.
+            // Also collect the other task's event, if any. A one-shot watch delivers its event only
+            // once, so it would otherwise be lost.
             while let part = try await group.next() {
                 if let part { parts.insert(part) }
                 group.cancelAll()

@@ -1,7 +1,7 @@
 public import AviaryClient
 
-/// The state of objects, reported by their owners and removed with them: which ports are up, and
-/// where.
+/// The state of objects, such as which ports are up on which host. Each object's owner reports its
+/// state, which is removed when the owner's session ends.
 ///
 /// ```swift
 /// let active = StateKey("active", .last)
@@ -9,15 +9,15 @@ public import AviaryClient
 /// try await state.set(active, of: "Port", portID, to: "eth0")
 /// ```
 ///
-/// Layout, as in MidoNet: `<root>/<namespace>/<type>/<id>/<key>`, ephemeral, with the value as
-/// data, and `<key>/<value>` for each value of a key with several. Writes: one to set a value, one
-/// to remove it. Notifications: one for each change and reader.
+/// Layout, as in MidoNet: an ephemeral `<root>/<namespace>/<type>/<id>/<key>` with the value as its
+/// data. A multi-valued key has a child `<key>/<value>` for each value instead. Writes: one to set
+/// a value, one to remove it. Notifications: one for each change and reader.
 public struct OwnedState: Sendable {
     /// The state of an object.
     public struct Value: Hashable, Sendable {
         /// The values. There are several only for a key with ``StateKey/Policy/multiple``.
         public var values: [String]
-        /// The session that set the value; nil if there is none, or if there may be several.
+        /// The session that set the value; nil if there is no value, or if the key is multi-valued.
         public var owner: SessionID?
 
         public init(values: [String], owner: SessionID?) {
@@ -102,7 +102,8 @@ public struct OwnedState: Sendable {
                 if key.policy == .first { return false }
                 multi.delete(path, version: old.version)
             }
-            // A different version makes the previous owner's requests fail, if they are still in flight.
+            // Give the new node a different version than the old one, so that conditional writes
+            // that the previous owner still has in flight fail.
             let version = old.map { ($0.version &+ 1) & 3 } ?? 0
             multi.create(path, version == 0 ? data : [], mode: .ephemeral)
             for step in 0..<version { multi.setData(path, step == version - 1 ? data : []) }

@@ -4,8 +4,8 @@ import Synchronization
 /// A key or value of a ``ReplicatedMap``: text without commas and slashes.
 public typealias MapText = Hashable & LosslessStringConvertible & Sendable
 
-/// A map that many processes keep in memory, and to which each process adds what it learns: where a
-/// MAC address was seen, for example.
+/// A map that many processes replicate in memory. Each process adds the entries that it learns,
+/// such as the port on which a MAC address was seen.
 ///
 /// If a key has several values, the newest wins. Learned entries are deleted with the session that
 /// added them. Persistent entries remain, and apply only if the key has no learned entry.
@@ -72,7 +72,7 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
 
     // MARK: reading
 
-    /// The value for a key, without a request.
+    /// The value for a key, read from memory.
     public subscript(key: Key) -> Value? { replica.state.read { $0.entries[key] } }
 
     public var entries: [Key: Value] { replica.state.read(\.entries) }
@@ -106,8 +106,9 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
     /// Adds a learned entry. Skips the write if the ensemble confirms that this process's identical
     /// entry is still the key's newest.
     ///
-    /// - Throws: `.connectionLost` without a connection, because the order of entries learned
-    ///   meanwhile would be undefined. `.invalidArgument` for text with a comma or slash.
+    /// - Throws: `.connectionLost` while disconnected, because the entry could not be ordered
+    ///   relative to entries that other processes learn meanwhile. `.invalidArgument` for text with
+    ///   a comma or slash.
     public func put(_ key: Key, _ value: Value) async throws {
         let prefix = try MapEntry.prefix(key, value)
         try await zk.exclusively(on: path / key.description) {
@@ -233,7 +234,8 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
         removeOutdated(names.hasReloaded ? own.withLock { Array($0.keys) } : changed.map(\.key))
     }
 
-    /// Each process removes its own entries that a newer entry has replaced.
+    /// Deletes this process's entries for these keys if newer entries have replaced them. Each
+    /// process deletes only its own entries.
     private func removeOutdated(_ keys: [Key]) {
         let newest = rows.withLock { rows in keys.map { ($0, rows.newestNumber(of: $0) ?? -1) } }
         let outdated = own.withLock { own in

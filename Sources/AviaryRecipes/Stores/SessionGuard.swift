@@ -1,16 +1,17 @@
 public import AviaryClient
 
-/// Cancels work that must not continue without the ensemble, such as an agent whose state other
-/// processes may have removed by now.
+/// Cancels work that must not continue while the ensemble is unreachable, such as an agent whose
+/// state other processes may remove in the meantime.
 ///
-/// The guard sees only the connection, and a server that is cut off keeps its connections for a
-/// while. Work that must stop before another process starts it needs a ``Grant``.
+/// The guard monitors only the connection, and a server that is partitioned from the quorum keeps
+/// its client connections open for a while. Work that must stop before another process takes it
+/// over needs a ``Grant``.
 public struct SessionGuard: Sendable {
     /// The reason why the work was ended.
     public enum Loss: Error, Hashable {
         /// There was no connection for the whole grace period. The session may still exist.
         case graceOver
-        /// The session has ended, with everything that belonged to it.
+        /// The session has ended, and its ephemeral nodes and watches are gone.
         case sessionOver(ClientError)
 
         /// Another name for ``graceOver``.

@@ -1,6 +1,6 @@
-/// A kind of state, and who may set it.
+/// Identifies a kind of state, and the policy for concurrent writers.
 public struct StateKey: Hashable, Sendable {
-    /// What happens if another session has already set the state.
+    /// How to handle a write if another session has already set the state.
     public enum Policy: Hashable, Sendable {
         /// The first session keeps the key until it removes the state or ends.
         case first

@@ -1,7 +1,7 @@
 /// Chooses a place at random by weight, for example where to run a container.
 ///
-/// The process that decides, such as a leader, asks again when a place is added or removed. Work
-/// stays where it is for as long as possible.
+/// The process that assigns work, such as a leader, calls `choose` again when a place is added or
+/// removed. Work keeps its current place as long as that place is available.
 public struct WeightedPlacement<Place: Hashable & Sendable>: Sendable {
     /// The possible places with their weights. A place of weight 0 is never chosen.
     public var weights: [(place: Place, weight: Int)]

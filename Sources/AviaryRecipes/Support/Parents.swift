@@ -53,8 +53,9 @@ extension ZooKeeper {
 }
 
 extension [ACL] {
-    /// The ACL for parents. A node is protected only if its parent has the same ACL, but an ACL in
-    /// which no entry grants read, create and delete together would make the parent unusable.
+    /// The ACL for parent nodes. A node is protected only if its parent has the same ACL, so this
+    /// ACL is used if one of its entries grants read, create and delete. Otherwise it would make
+    /// the parent unusable, and the client's default ACL is used instead.
     fileprivate var forParents: [ACL] {
         contains { $0.permissions.contains([.read, .create, .delete]) } ? self : ACL.clientDefault
     }

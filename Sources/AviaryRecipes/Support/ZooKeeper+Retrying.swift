@@ -1,7 +1,8 @@
 import AviaryClient
 
 extension ZooKeeper {
-    /// Reads, and retries after transient errors. In the background the request timeout does not apply.
+    /// Sends a read, and retries after transient errors. The request timeout applies only if
+    /// `scope` is `.request`.
     ///
     /// - Parameter first: the first attempt, if it has already been submitted.
     func readRetrying<Reply>(

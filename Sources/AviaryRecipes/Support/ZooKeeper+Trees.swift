@@ -1,13 +1,14 @@
 public import AviaryClient
 
 extension ZooKeeper {
-    /// How many times a recursive delete lists a subtree in which other clients keep creating nodes.
+    /// The maximum number of passes of a recursive delete, in case other clients keep creating
+    /// nodes in the subtree.
     private static let maximumDeletePasses = 8
 
     /// Creates a node, and its missing parents with the same ACL.
     ///
-    /// Only the parents are retried. If the reply for the node itself is lost, the error's outcome
-    /// is unknown, as for a plain create.
+    /// Only the creation of the parents is retried. If the reply for the node itself is lost, the
+    /// error's outcome is unknown, as for a plain create.
     @discardableResult
     public func create(
         _ path: Path, _ data: [UInt8]? = [], acl: [ACL] = ACL.clientDefault,
@@ -28,7 +29,7 @@ extension ZooKeeper {
         try await create(path, Array(text.utf8), acl: acl, mode: mode, ttl: ttl, parents: parents)
     }
 
-    /// Creates an empty node and its parents, unless the node exists, which costs no write. Retries
+    /// Creates an empty node and its parents. If the node already exists, no write is sent. Retries
     /// after a lost reply.
     ///
     /// - Parameter kind: the kind of all nodes that are created.
@@ -59,7 +60,8 @@ extension ZooKeeper {
                 levels.append(try await childPaths(of: level))
             }
             do throws(ClientError) {
-                // Level by level, so that a retried delete never follows that of its parent.
+                // Finish each level before starting the next, so that a child's delete, even if it
+                // is retried, always precedes its parent's.
                 for level in levels.reversed() {
                     _ = try await pipeline(level, .request, request: { .delete($0) })
                 }
@@ -72,7 +74,7 @@ extension ZooKeeper {
         }
     }
 
-    /// - Returns: false if the server lacks the request, or has refused it.
+    /// - Returns: false if the server does not support `removeRecursive`, or has rejected it.
     private func deleteAtomically(_ path: Path) async throws(ClientError) -> Bool {
         do throws(ClientError) {
             return try await retrying { () throws(ClientError) in

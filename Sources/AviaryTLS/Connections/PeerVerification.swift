@@ -45,7 +45,8 @@ final class PeerVerification {
     /// The peer of a finished handshake. A resumed session skips the callback, so its certificate is verified here.
     func peer(_ certificate: @autoclosure () -> NIOSSLCertificate?) -> TLSPeer? {
         if !hasBegun, let resumed = certificate()?.parsed {
-            // The reverse DNS lookup was done in the session's original handshake.
+            // Skip the host name check: it may need a reverse DNS lookup, and it was already done
+            // in the session's original handshake.
             if expectation.otherNames != nil { expectation.names = nil }
             check([resumed], isResumed: true)
         }
@@ -53,7 +54,8 @@ final class PeerVerification {
         return leaf.map { TLSPeer($0, isPinned: verifier.trust.contains($0)) }
     }
 
-    /// Lets a later revocation close the connection of an accepted peer.
+    /// Registers an accepted peer's connection, so that it can be closed if the certificate is
+    /// revoked later. Rejects the peer if the certificate has just been revoked.
     func track(_ channel: any Channel) {
         guard refusal == nil, let leaf, !owner.track(channel, chain: chain) else { return }
         refusal = CertificateRefusal(leaf, .certificate, "is revoked")

@@ -54,7 +54,7 @@ package final class TLSContext: Sendable {
     /// The size of the revocation lists in use.
     package var revocationByteCount: Int { material.withLock { $0.revocations?.byteCount ?? 0 } }
 
-    /// How many earlier revocations the current lists lack.
+    /// How many previously loaded revocations are missing from the current lists.
     package var missingRevocationCount: Int {
         material.withLock { $0.revocations?.missingCount ?? 0 }
     }
@@ -102,8 +102,9 @@ package final class TLSContext: Sendable {
         }
     }
 
-    /// Reloads only the trust store and revocation lists. Otherwise, members that received a new CA
-    /// and new certificates together would wait forever for the others to trust them.
+    /// Reloads only the trust store and revocation lists, after a full reload was rejected. Without
+    /// this, members that receive a new CA and new certificates together would each wait forever
+    /// for the others to trust the new CA.
     private func refreshTrust(check: (TLSContext) throws(TLSFileError) -> Void) {
         let current = material.withLock { $0 }
         // Errors are ignored, because the caller reports why the full reload failed.
@@ -171,7 +172,8 @@ package final class TLSContext: Sendable {
         // Stat before reading, so that a file that changes meanwhile is reloaded next time.
         let stamps = stamps(settings)
         let store = try settings.keyStore.map(KeyStore.init)
-        // A server does not default to the system's CAs: they certify hosts, not client identities.
+        // A server does not default to the system's CAs, because those CAs certify hosts, not
+        // client identities.
         let trust =
             try settings.trustStore.map(TrustStore.init) ?? (roles == [.server] ? .none : .system)
         var revocations: RevocationList?
@@ -207,11 +209,13 @@ package final class TLSContext: Sendable {
         .rsaPkcs1Sha512,
         .ed25519, .rsaPkcs1Sha1,
     ]
-    /// Clients limit the size of a certificate request.
+    /// The maximum total size of the announced CA names, because clients limit the size of the
+    /// CertificateRequest message.
     private static let maximumCANameBytes = 8192
 
-    /// Clients choose their certificate by these names, and send none if its issuer is not listed.
-    /// The list must therefore contain either every issuer or no names at all.
+    /// The CAs to announce in the CertificateRequest message. Clients choose their certificate by
+    /// these names, and send none if its issuer is not listed. The list must therefore contain
+    /// either every issuer or no names at all.
     private static func announcedCAs(in trust: TrustStore) -> [TLSCertificate] {
         let all = trust.certificates
         let isComplete = all.allSatisfy { $0.fields.is_ca || !trust.issuers(of: $0).isEmpty }

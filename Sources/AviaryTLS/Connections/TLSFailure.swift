@@ -3,7 +3,7 @@ import NIOSSL
 /// Why a TLS connection failed. The description continues a sentence that starts with the peer's
 /// name.
 package struct TLSFailure: Error, Hashable, CustomStringConvertible {
-    /// The kind of failure, which tells an operator what to fix.
+    /// The kind of failure, which indicates what an operator needs to fix.
     package enum Cause: Sendable, Hashable {
         /// The peer's certificate does not match the host.
         case hosts

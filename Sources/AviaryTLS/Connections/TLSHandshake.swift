@@ -31,7 +31,7 @@ package struct TLSExpectation: Sendable {
     package var roles: [TLSRole]
     /// Further acceptable names, looked up only if none of `names` matches.
     package var otherNames: (@Sendable () -> EventLoopFuture<[String]>)?
-    /// One subject that is also accepted if another context trusts it.
+    /// An additional subject to accept, provided that the given context trusts its certificate.
     package var guest: (name: String, context: TLSContext)?
 
     package init(roles: [TLSRole], names: [String]? = nil) {
@@ -172,8 +172,8 @@ final class TLSHandshake: ChannelInboundHandler, RemovableChannelHandler {
         context.fireChannelInactive()
     }
 
-    /// Fails the handshake. A handler that was added just after its channel closed receives no
-    /// other event.
+    /// Fails an unfinished handshake. If the handler was added just after its channel closed, this
+    /// is the only event that it receives.
     func handlerRemoved(context: ChannelHandlerContext) { failAsClosed(context.channel) }
 
     private func failAsClosed(_ channel: any Channel) {

@@ -5,7 +5,7 @@ import NIOSSL
 struct KeyEntry: Sendable {
     let chain: [TLSCertificate]
     let key: NIOSSLPrivateKey
-    /// Why Apache could not read this key, and the fix; nil if it could.
+    /// Why Apache ZooKeeper could not read this key, and the fix; nil if it could.
     var apacheNote: String?
 
     var certificate: TLSCertificate { chain[0] }
@@ -14,7 +14,8 @@ struct KeyEntry: Sendable {
     init?(_ key: NIOSSLPrivateKey, among certificates: [TLSCertificate]) {
         guard let own = certificates.first(where: key.fits) else { return nil }
         var chain = [own]
-        // A CA may have been cross-signed or renewed, and peers differ in which certificate they need.
+        // Include every matching issuer: a CA may have been cross-signed or renewed, and different
+        // peers may need different certificates of that CA.
         while let issuer = certificates.first(where: { other in
             !chain.contains(other) && chain.contains { $0.names(issuer: other) }
                 && other.problemAsIssuer(isTrusted: true) == nil
@@ -27,8 +28,8 @@ struct KeyEntry: Sendable {
 }
 
 extension NIOSSLPrivateKey {
-    /// Parses a PEM key. Returns nil if the password is wrong or the key is corrupt. NIOSSL's own
-    /// reader traps on a non-ASCII password.
+    /// Parses a PEM key. Returns nil if the password is wrong or the key is corrupt. NIOSSL's
+    /// reader is not used, because it traps on a non-ASCII password.
     static func read(pem: String, password: String) -> NIOSSLPrivateKey? {
         var der = [UInt8](repeating: 0, count: pem.utf8.count + 1024)
         let count = unsafe aviary_decode_key(pem, password, &der, der.count)
@@ -36,7 +37,8 @@ extension NIOSSLPrivateKey {
             ? nil : try? NIOSSLPrivateKey(bytes: Array(der.prefix(count)), format: .der)
     }
 
-    /// Whether the certificate matches this key, which the library checks when it builds a context.
+    /// Whether the certificate matches this key. Tested by building an `NIOSSLContext`, which fails
+    /// on a mismatch.
     fileprivate func fits(_ certificate: TLSCertificate) -> Bool {
         guard let certificate = try? NIOSSLCertificate(certificate) else { return false }
         let both = TLSConfiguration.makeServerConfiguration(

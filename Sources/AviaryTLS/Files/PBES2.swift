@@ -10,7 +10,8 @@ struct PBES2 {
     private let keyLength: Int
     private let initialVector: [UInt8]
 
-    /// `keytool` uses 10,000 iterations and openssl 2,048; the strictest advice is 1,300,000.
+    /// The maximum iteration count. `keytool` uses 10,000 iterations and openssl 2,048; the
+    /// strictest recommendation is 1,300,000.
     static let maximumRounds = 2_000_000
 
     /// Parses the algorithm's parameters. Returns nil for any other algorithm.

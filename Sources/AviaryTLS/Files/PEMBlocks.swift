@@ -28,7 +28,7 @@ struct PEMBlock {
         label.hasPrefix("ENCRYPTED") || text.contains("Proc-Type: 4,ENCRYPTED")
     }
 
-    /// Writes a blank line between the headers and the content, and nowhere else.
+    /// Builds the normalized text, with a blank line only between the headers and the content.
     private init(_ label: String, _ lines: [Substring]) {
         let headers = lines.prefix { $0.contains(":") }
         let content = lines.dropFirst(headers.count)

@@ -41,7 +41,8 @@ struct PKCS12File {
 
     // MARK: Keys
 
-    /// Whether there is a private key. Keys are encrypted one by one, so this needs no password.
+    /// Whether the file has a private key. Needs no password, because keys are encrypted
+    /// individually and their bags are visible.
     var hasKeys: Bool { !keyBags.isEmpty }
 
     private var keyBags: [ASN1Node] {
@@ -55,8 +56,8 @@ struct PKCS12File {
         }
     }
 
-    /// Decrypts the keys by wrapping each in PEM, a format for which the library supports all
-    /// ciphers.
+    /// Decrypts the keys. Each is first wrapped in PEM, because BoringSSL's PEM reader supports all
+    /// the ciphers.
     func keys() throws(Failure) -> [NIOSSLPrivateKey] {
         var keys: [NIOSSLPrivateKey] = []
         for bag in keyBags {
@@ -124,7 +125,7 @@ struct PKCS12File {
     }
 }
 
-/// The part of a file that is encrypted as a whole.
+/// An EncryptedData section of a PKCS #12 file, whose bags are encrypted together.
 private struct EncryptedSafe {
     let algorithm: ASN1Node
     let octets: [UInt8]

@@ -72,7 +72,7 @@ package struct StoreFile: Sendable, Hashable {
 }
 
 enum FileBytes {
-    /// A system's whole CA bundle is under 1 MiB.
+    /// The maximum file size. For comparison, a system's whole CA bundle is under 1 MiB.
     static let maximumStoreBytes = 64 << 20
 
     static func read(

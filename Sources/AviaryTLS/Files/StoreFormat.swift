@@ -1,7 +1,7 @@
 import SwiftASN1
 
-/// A store's format, detected from its content, because configured file names and types are often
-/// wrong and Java tolerates that too.
+/// A store's format. It is detected from the content, because configured file names and types are
+/// often wrong, and Java tolerates such mismatches too.
 enum StoreFormat {
     case pem
     case java

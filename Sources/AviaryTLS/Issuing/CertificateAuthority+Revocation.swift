@@ -15,8 +15,8 @@ extension CertificateAuthority {
     /// RFC 5280 encodes times before this year with a two-digit year.
     private static let firstGeneralizedYear = 2050
 
-    /// This CA's revocation list, in PEM. The list is valid for as long as the CA is, so nobody has
-    /// to refresh it.
+    /// This CA's revocation list, in PEM. The list expires together with the CA, so it needs no
+    /// periodic renewal.
     ///
     /// - Parameters:
     ///   - previous: PEM text with the current lists of any CAs. This CA's entries are kept.
@@ -71,7 +71,8 @@ extension CertificateAuthority {
                     for entry in entries { all.serialize(entry) }
                 }
             }
-            // Entries are never removed, so their count grows with each list.
+            // The CRL number must increase with each list. The entry count does, because entries
+            // are never removed.
             try list.serialize(explicitlyTaggedWithTagNumber: 0, tagClass: .contextSpecific) {
                 try writeExtensions(number: entries.count + 1, to: &$0)
             }

@@ -1,7 +1,7 @@
 import SwiftASN1
 import X509
 
-/// A certificate without its key, for the CA that renews or revokes it.
+/// An issued certificate without its private key, as input for renewal or revocation.
 package struct IssuedCertificate: Sendable, Hashable {
     let certificate: Certificate
     package let facts: CertificateFacts
@@ -29,7 +29,7 @@ package struct IssuedCertificate: Sendable, Hashable {
         try all(in: path)[0]
     }
 
-    /// Whether a file of revocation lists lists this certificate. Signatures are not checked.
+    /// Whether this certificate appears in a file of revocation lists. Signatures are not checked.
     package func isListed(in path: String) throws(TLSFileError) -> Bool {
         try RevocationList(path, issuers: []).entries.contains {
             $0.serial == serialNumber && $0.issuer == facts.issuer

@@ -48,7 +48,8 @@ enum JavaName {
         }
     }
 
-    /// Works on scalars, because a grapheme cluster may start with a space.
+    /// Escapes an attribute value. Iterates over Unicode scalars, because a space followed by a
+    /// combining mark forms a single `Character`.
     private static func escaped(_ value: String) -> String {
         let scalars = Array(value.unicodeScalars)
         let isBlank = { (scalar: Unicode.Scalar) in scalar == " " || scalar == "\r" }

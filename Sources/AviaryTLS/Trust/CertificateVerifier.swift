@@ -23,7 +23,7 @@ struct CertificateRefusal: Error, Hashable, CustomStringConvertible {
     var description: String { "certificate \(name) \(reason)" }
 }
 
-/// Decides whose certificates are accepted: see docs/decisions/0023-whose-certificate-is-good.md.
+/// Verifies peers' certificate chains. See docs/decisions/0023-whose-certificate-is-good.md.
 final class CertificateVerifier: Sendable {
     let trust: TrustStore
     private let revocations: RevocationList?
@@ -34,8 +34,8 @@ final class CertificateVerifier: Sendable {
     static let maximumChainLength = 10
     /// The limit on partial paths explored by name matching.
     private static let maximumSearchSteps = 32
-    /// The limit on paths whose signatures are checked. Checking starts at the anchor, so a forged
-    /// path costs one signature.
+    /// The maximum number of paths whose signatures are verified. Verification starts at the trust
+    /// anchor, so a forged path costs only one signature check.
     private static let maximumValidations = 4
     private static let maximumIntermediates = 1000
 

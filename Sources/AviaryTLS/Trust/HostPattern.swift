@@ -73,7 +73,8 @@ extension TLSCertificate {
             HostPattern.init)
     }
 
-    /// As in Java, the common name is used if there is no DNS name.
+    /// The hosts that the certificate is valid for. As in Java, the common name is used if there is
+    /// no DNS name.
     var hostPatterns: [HostPattern] {
         let hosts = alternativeHosts
         guard !hosts.contains(where: \.isName), let name = JavaName.commonName(ofDER: subject),
@@ -90,8 +91,8 @@ extension TLSCertificate {
         hostPatterns.contains { names.contains(where: $0.matches) }
     }
 
-    /// A host that this CA's name constraints rule out. BoringSSL applies the constraints neither
-    /// to addresses nor to common names.
+    /// Returns a host that this CA's name constraints exclude, if any. Checked here because
+    /// BoringSSL applies name constraints neither to IP addresses nor to common names.
     func forbiddenHost(among hosts: @autoclosure () -> [HostPattern]) -> HostPattern? {
         let encoded = self[AVIARY_NAME_CONSTRAINTS]
         if encoded.isEmpty { return nil }

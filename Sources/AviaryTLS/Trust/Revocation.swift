@@ -27,7 +27,7 @@ struct Revocation: Hashable, Sendable {
     /// - Parameter list: a valid list in DER.
     static func all(in list: [UInt8], issuer: String) -> [Revocation] {
         let fields = DER.elements(of: DER.elements(of: list[...]).first ?? [])
-        // The algorithm and the issuer are sequences too.
+        // The revoked certificates are the third sequence, after the algorithm and the issuer.
         let entries = fields.filter { $0.first == DER.sequenceTag }.dropFirst(2).first ?? []
         return DER.elements(of: entries).map {
             Revocation(serial: DER.elements(of: $0).first, issuer)

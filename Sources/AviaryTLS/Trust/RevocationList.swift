@@ -26,9 +26,10 @@ struct RevocationList: Sendable {
 
     private var lists: [List] = []
     private(set) var entries: Set<Revocation> = []
-    /// Entries of earlier lists that the current lists lack. They stay in force.
+    /// Entries from earlier lists that are missing from the current lists. They are still enforced.
     private(set) var retained: Set<Revocation> = []
-    /// How many retained entries should still be listed, since their CA is still in use.
+    /// The number of retained entries whose CA is still in use, and which the current lists should
+    /// therefore contain.
     private(set) var missingCount = 0
     private var issuerNames: Set<String> = []
     /// The total size of the lists in DER.
@@ -75,7 +76,8 @@ struct RevocationList: Sendable {
         }
     }
 
-    /// Keeps earlier entries in force, so that an outdated copy of a list readmits nobody.
+    /// Keeps enforcing earlier entries, so that an outdated copy of a list cannot make a revoked
+    /// certificate valid again.
     mutating func retain(_ earlier: Set<Revocation>, _ path: String, issuers: [TLSCertificate]) {
         retained = earlier.subtracting(entries)
         let inUse = issuerNames.union(issuers.map(\.shownName))

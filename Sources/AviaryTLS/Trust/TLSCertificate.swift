@@ -15,7 +15,8 @@ import SwiftASN1
     let handle: OpaquePointer
 
     private static let minimumRSABits = 2048
-    /// Longer names are not formatted, because unauthenticated peers can trigger these messages.
+    /// Longer names are left out of messages, because an unauthenticated peer could otherwise make
+    /// this process format very large names.
     private static let maximumShownNameBytes = 1024
 
     init?(der: [UInt8]) {
@@ -56,8 +57,8 @@ import SwiftASN1
         unsafe aviary_certificate_names_issuer(handle, issuer.handle)
     }
 
-    /// Whether the subject is empty without the critical alternative names that an empty subject
-    /// requires (RFC 5280, 4.1.2.6).
+    /// Whether the subject is empty and the certificate lacks the critical subjectAltName extension
+    /// that an empty subject requires (RFC 5280, 4.1.2.6).
     var isAnonymous: Bool {
         unsafe subject.count <= 2 && !aviary_certificate_has_critical_names(handle)
     }

@@ -69,8 +69,8 @@ extension TLSContext {
     /// - Parameters:
     ///   - roles: the roles in which this process uses the certificates.
     ///   - names: the hosts and addresses that peers use to connect to this process.
-    ///   - areEqual: the peers are servers with the same settings, so their trust store and the
-    ///     names they connect to are known.
+    ///   - areEqual: whether the peers are servers with the same settings as this one, so that
+    ///     their trust store and the names that they connect to are known.
     package func checkOwnCertificates(
         as roles: [TLSRole], names: [String], areEqual: Bool
     ) -> [TLSFinding] {
