@@ -7,7 +7,7 @@ package struct AdminConfiguration: Sendable, Hashable {
     ///
     /// Deviation: Apache listens on all addresses.
     package var address: String?
-    /// The admin port; nil selects 8080, if that port is free.
+    /// The admin port; nil selects 8080, or no admin server if that port is in use.
     package var port: Int?
     package var commandPath = "/commands"
     package var idleMilliseconds = 30_000

@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// Why a configuration cannot be used, and what to write instead.
+/// An error that makes a configuration unusable, with its remedy.
 package struct ConfigurationError: Error, Hashable, CustomStringConvertible {
     package var file: String
     /// The one-based line number; nil if the error concerns the whole file.
@@ -13,7 +13,7 @@ package struct ConfigurationError: Error, Hashable, CustomStringConvertible {
         self.reason = reason
     }
 
-    /// - Parameter reason: continues a sentence that starts with the entry.
+    /// - Parameter reason: the rest of the message, which starts with the entry's key and value.
     init(file: String, _ entry: PropertiesText.Entry, _ reason: String) {
         let given = entry.value.isEmpty ? entry.key : entry.redacted
         let isInFile = entry.source == nil
@@ -31,10 +31,11 @@ package struct ConfigurationError: Error, Hashable, CustomStringConvertible {
 /// A warning about a configuration that is still usable.
 package struct ConfigurationWarning: Sendable, Hashable, CustomStringConvertible {
     package var file: String
-    /// The one-based line number; nil if the key comes from another source, which `file` names.
+    /// The one-based line number; nil if the key was set outside the file, in which case `file`
+    /// names that source.
     package var line: Int?
     package var key: String
-    /// Continues a sentence that starts with the key: "has no effect: …".
+    /// The rest of the message, which starts with the key; for example "has no effect: …".
     package var message: String
     /// Whether this is only informational.
     package var isNote = false

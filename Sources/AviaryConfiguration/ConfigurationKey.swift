@@ -1,16 +1,16 @@
-/// A key that a `zoo.cfg` may have, and what Aviary does with it: a row of docs/configuration.md.
+/// A `zoo.cfg` key, and how Aviary handles it. Each key is a row of docs/configuration.md.
 ///
 /// To add a key, add a row to one of the lists in `Keys/`, and a field for its value.
 package struct ConfigurationKey: Sendable {
     package enum Use: Sendable {
         case setting(Setting)
-        /// Ignored with a warning, unless the value matches what Aviary does anyway. The reason
-        /// completes "has no effect: ".
+        /// Ignored with a warning, unless the value equals `unless`, which is Aviary's fixed
+        /// behaviour. The reason is printed after "has no effect: ".
         case none(String, unless: String? = nil)
         /// Ignored silently.
         case silent
-        /// Prevents startup, unless the value matches what Aviary does anyway. The reason continues
-        /// a sentence that starts with the key and its value.
+        /// Prevents startup, unless the value equals `unless`, which is Aviary's fixed behaviour.
+        /// The reason is printed after the key and its value.
         case refused(String, unless: String? = nil)
         /// A family of keys, such as `server.1`, that is parsed separately.
         case family
@@ -23,9 +23,9 @@ package struct ConfigurationKey: Sendable {
     package let meaning: String
     /// The default shown in the manual; nil for the setting's actual default.
     let defaultText: String?
-    /// An example value for messages; nil if the default will do or no value is needed.
+    /// An example value for messages; nil to use the default, or if no example is needed.
     let example: String?
-    /// Where Aviary differs from Apache, for the manual.
+    /// A note for the manual on how Aviary differs from Apache.
     let note: String?
     /// The text that replaces a family's `*` in the manual and in examples.
     var wildcard = (pattern: "N", example: "1")
@@ -94,8 +94,8 @@ extension ConfigurationKey {
         return named(name) == nil ? key : name
     }
 
-    /// Whether ignoring the key could grant unauthorized access. Ignoring `skipACL`, for example,
-    /// cannot.
+    /// Whether this is a security key: ignoring it could grant unauthorized access. `skipACL` is
+    /// not one, because ignoring it only makes the server stricter.
     static func protects(_ key: String) -> Bool {
         let name = named(canonicalName(of: key))?.name ?? ""
         return name != "skipACL" && protective.contains(name)

@@ -10,7 +10,7 @@ package enum TLSSide: Sendable, Hashable {
     case members
     case metrics
 
-    /// The sides of ZooKeeper's own protocols, which have the same keys.
+    /// The sides that use ZooKeeper's own protocols. Both have the same set of keys.
     package static let zooKeeper = [clients, members]
 
     /// The prefix of this side's keys in `zoo.cfg`.
@@ -40,7 +40,7 @@ package struct EncryptionConfiguration: Sendable, Hashable {
     package var portUnification = false
     /// The maximum number of concurrent client handshakes; unlimited below 1.
     package var outstandingHandshakeLimit = 256
-    /// The raw value; nil for the default, which has no effect here.
+    /// The value of `fips-mode` as written; nil if it is not set, which imposes no restriction.
     package var fipsMode: String?
     /// `plaintext=accepted` records that unencrypted clients are intended.
     package var plaintext: String?
@@ -70,7 +70,8 @@ package struct EncryptionConfiguration: Sendable, Hashable {
     package var isUsedByClients: Bool { secureClientPort >= 0 || clientPortUnification }
     package var isUsedByMembers: Bool { sslQuorum || portUnification }
 
-    /// Why members could not authenticate to each other; nil if they can, or need not.
+    /// The configuration error that prevents SASL authentication between members; nil if there is
+    /// none.
     ///
     /// Source: QuorumPeerConfig.parseProperties, ZooKeeper 3.9.5, and DIGEST-MD5 in SecurityUtils.
     func memberSASLProblem(jaasFile: String?, readFile: TextFileReader) -> String? {

@@ -1,10 +1,11 @@
-/// Which four letter words are answered. `srvr` is always answered, because ZooKeeper's own script
+/// The four letter words that the server answers. `srvr` is always answered, because zkServer.sh
 /// needs it.
 package enum FourLetterWordWhitelist: Sendable, Hashable {
     case all
     case words([String])
 
-    /// The default. A whitelist that is set, even to nothing, has at least `srvr`.
+    /// The default: an empty list. A configured whitelist is never empty, since an empty value is
+    /// stored as `srvr`.
     package static let unset = words([])
 
     package static let known: Set<String> = [

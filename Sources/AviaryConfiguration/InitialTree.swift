@@ -25,7 +25,7 @@ package struct InitialTree: Sendable, Hashable {
 
     /// Reads `subtreesText`.
     ///
-    /// - Returns: why the keys cannot be used; nil if they can.
+    /// - Returns: the configuration error; nil if the keys are valid.
     mutating func finish(hasSuperuser: Bool, hasSASLProvider: Bool) -> String? {
         for entry in (subtreesText ?? "").split(separator: ";") {
             let parts = entry.split(separator: ":", maxSplits: 1).map { String($0).trimmed }

@@ -52,8 +52,9 @@ package struct PeerAddress: Hashable, Sendable {
 }
 
 extension Membership {
-    /// The members' addresses, completed from previously known addresses. A wildcard says where to
-    /// listen but not where to connect, and a removed server keeps listening on its old address.
+    /// The members' addresses, corrected with previously known addresses. Another member's wildcard
+    /// address cannot be connected to, so its previous host is used. This server keeps listening on
+    /// a previous wildcard address, and on its old address if it has been removed.
     package func peerAddresses(observerMasterPort: Int, known: [PeerAddress]) -> [PeerAddress] {
         let listed = peerAddresses(observerMasterPort: observerMasterPort).map { address in
             guard let before = known.first(where: { $0.id == address.id }),

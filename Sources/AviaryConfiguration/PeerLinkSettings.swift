@@ -36,16 +36,18 @@ package struct PeerLinkSettings: Hashable, Sendable {
     package var maximumLearners = 1024
     /// How long a learner's connection is held while this server does not yet know that it leads.
     package var parkingTime = TimeAmount.seconds(1)
-    /// How long a server with a larger id has to connect back before it is asked again.
+    /// How long to wait for a server with a larger id to connect back before asking it again.
     package var connectBackTime = TimeAmount.seconds(1)
     /// The send queue limit of a quorum connection, beyond which the connection is closed.
     package var maximumQueuedBytes = 256 << 20
 
-    /// The unsynced transactions above which a learner slows its leader down. The log copies them
-    /// while it writes, and more arrive meanwhile.
+    /// The size of unsynced transactions above which a learner throttles reading from its leader.
+    /// It is a quarter of the queue limit, because the log copies these transactions while it
+    /// writes them, and more arrive meanwhile.
     package var maximumUnsyncedBytes: Int { maximumQueuedBytes / 4 }
 
-    /// Lowers the queue limit to a budget, but leaves enough for one write from every member.
+    /// Lowers the send queue limit to `bytes`, but leaves room for one maximum-size write from
+    /// every member.
     package mutating func limitQueues(to bytes: Int) {
         maximumQueuedBytes = min(maximumQueuedBytes, max(bytes, 16 * maximumPacketLength))
     }

@@ -1,12 +1,13 @@
-/// Keeps the values of passwords and similar settings out of logs, messages and pages.
+/// Keeps the values of passwords and similar settings out of logs, messages and web pages.
 package enum SecretSetting {
     package static let placeholder = "(hidden)"
 
-    /// Matches on the name alone, so that unknown and miscapitalized keys are covered too.
+    /// Whether a key holds a secret. Only the name is examined, so that unknown and miscapitalized
+    /// keys are covered too.
     package static func matches(_ key: some StringProtocol) -> Bool {
         let key = key.lowercased()
         if key.hasSuffix("passwordpath") || key.hasPrefix("connection_throttle") { return false }
-        // A tenant's identity may be a password hash, and an ACL may hide its path.
+        // A tenant's identity may be a password hash, and its path may be one that an ACL hides.
         if key.contains("tenant."), key.hasSuffix(".identity") || key.hasSuffix(".path") {
             return true
         }

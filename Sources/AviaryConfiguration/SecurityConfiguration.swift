@@ -56,7 +56,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
         return enforceAuthEnabled ? namedSchemes.map { ByteString($0) } : []
     }
 
-    /// Why the required schemes cannot be used; nil if they can.
+    /// The configuration error in the required schemes; nil if they are usable.
     ///
     /// Source: AuthenticationHelper.validateConfiguredProviders, ZooKeeper 3.9.5.
     var requiredSchemesProblem: String? {
@@ -85,7 +85,8 @@ package struct SecurityConfiguration: Sendable, Hashable {
         return nil
     }
 
-    /// Why nobody could log in as the superuser; nil if the hash is well-formed.
+    /// A warning if `superDigest` is malformed, so that nobody could log in as the superuser;
+    /// otherwise nil.
     var superDigestProblem: String? {
         guard let superDigest else { return nil }
         let hash = superDigest.exposed.split(separator: ":", maxSplits: 1).dropFirst().first ?? ""

@@ -72,7 +72,7 @@ extension ServerConfiguration {
         return isForClients ? .clients : .members
     }
 
-    /// Where clients connect, for messages.
+    /// The address and port that clients connect to, for messages.
     package func clientEndpoint(port: Int) -> PeerAddress.Endpoint {
         PeerAddress.Endpoint(clientPortAddress ?? "0.0.0.0", port)
     }

@@ -55,8 +55,8 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var ensemble: EnsembleConfiguration?
     /// A proposed membership that has been neither committed nor withdrawn.
     package var proposedEnsemble: EnsembleConfiguration?
-    /// The members listed in the files, if they differ from `ensemble`. In that case `ensemble`
-    /// holds the stored membership, or is nil for a standalone server.
+    /// The members listed in the configuration files, if they differ from `ensemble`. In that case
+    /// `ensemble` holds the stored membership, or is nil for a standalone server.
     package var listedEnsemble: EnsembleConfiguration?
     package var discardedMembership: String?
     /// Whether a single voter runs as a standalone server.

@@ -2,8 +2,8 @@ package import AviaryCore
 import AviarySystem
 
 extension ServerSettings {
-    /// The program itself needs about this much. A lower value was meant in another unit, and would
-    /// stop the growth of the whole ensemble's tree.
+    /// The memory that the program needs even without data. A lower limit was probably meant in
+    /// another unit, and would make the whole ensemble refuse writes that grow the tree.
     static let minimumMemoryLimitBytes = 32 << 20
 
     /// `memoryLimit`, or else the current `MemoryLimit`. Reads files.

@@ -38,10 +38,11 @@ package enum Setting: Sendable {
     static let naturalOrMinusOne = -1...Int(Int32.max)
     static let port = 0...65_535
     static let portOrMinusOne = -1...65_535
-    /// The default maxSessionTimeout must fit in the protocol's 32-bit timeout.
+    /// The range of `tickTime`, limited so that the default `maxSessionTimeout` fits in the
+    /// protocol's 32-bit timeout.
     static let tickTime = 1...Int(Int32.max) / ServerConfiguration.maxTicks
 
-    /// Milliseconds whose default depends on other keys.
+    /// A setting in milliseconds whose default depends on other keys.
     static func optionalMilliseconds(_ field: Field<Int64?>) -> Setting {
         .integer(
             NumberField(

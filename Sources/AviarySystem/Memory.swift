@@ -6,15 +6,15 @@ import Glibc
 package struct Memory: Sendable {
     /// The interval between heap checks, in seconds.
     package static let intervalSeconds: Int64 = 5
-    /// The idle-memory thresholds for trimming immediately, and for trimming after `longLooks`
-    /// checks.
+    /// The amounts of free but resident memory that trigger a trim: `idleBytes` immediately, and
+    /// `restBytes` after `longLooks` checks.
     private static let idleBytes = 8 << 20
     private static let restBytes = 2 << 20
     /// After this many checks without a trim, the lower threshold applies.
     private static let longLooks = 1
-    /// A check walks every free chunk of the heap (a million after a million nodes are deleted) and
-    /// blocks allocation meanwhile. The next check therefore waits this many times as long as the
-    /// last check took.
+    /// A check walks every free chunk of the heap (a million chunks after a million nodes are
+    /// deleted) and blocks allocation meanwhile. The delay until the next check is therefore the
+    /// last check's duration multiplied by this factor.
     private static let restPerLook: Int64 = 5000
 
     /// The idle bytes that remained after the last trim.
@@ -33,8 +33,8 @@ package struct Memory: Sendable {
         aviary_malloc_tune(Int32((loops + loopsPerHeap - 1) / loopsPerHeap), keptBytes)
     }
 
-    /// Enough for the largest frame and its reply, so that they are not allocated from the system
-    /// each time.
+    /// The free memory that glibc keeps: enough for the largest frame and its reply, so that they
+    /// are not allocated from the system each time.
     private static let keptBytes = 4 << 20
 
     /// Call once per interval. Trimming can block allocation, so it happens only if much memory is
@@ -47,12 +47,13 @@ package struct Memory: Sendable {
         guard isMuch || (looks > Self.longLooks && gain > Self.restBytes) else { return }
         looks = 0
         aviary_malloc_trim()
-        // The allocated size is unchanged, and measuring it again would block allocation again.
+        // Reuse `before.used`: a trim does not change the allocated size, and measuring it would
+        // block allocation a second time.
         restingBytes = Self.processBytes.map { max(0, $0.resident - before.used) } ?? before.idle
     }
 
     private mutating func look() -> (idle: Int, used: Int)? {
-        // Use thread CPU time, because scheduling delay says nothing about the heap.
+        // Measure thread CPU time, so that scheduling delays do not count as the cost of the check.
         let start = Clock.threadMicroseconds
         let idle = Self.idle
         let took = Clock.threadMicroseconds - start

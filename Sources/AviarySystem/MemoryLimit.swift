@@ -1,7 +1,8 @@
 /// The memory that this process may use before the kernel kills or throttles it: the lowest limit of its cgroup and that
 /// group's ancestors, in cgroup v1 or v2, its `RLIMIT_DATA`, and the machine's memory.
 package struct MemoryLimit: Sendable {
-    /// A process stays in its cgroup, but the limits may change while it runs.
+    /// This process's limit. The cgroup is looked up only once, but `bytes` rereads its limits,
+    /// which may change while the process runs.
     package static let own = MemoryLimit(
         groups: (try? readTextFile("/proc/self/cgroup")) ?? "",
         mounts: (try? readTextFile("/proc/self/mountinfo")) ?? "")

@@ -3,9 +3,9 @@ import CGlibc
 
 /// This build's version, and the ZooKeeper version it is compatible with.
 package enum AviaryVersion {
-    /// Aviary's own version. The package, the archive, the image and the chart follow it.
+    /// Aviary's own version, also used for the package, the archive, the image and the chart.
     package static let number = "0.4.0"
-    /// The ZooKeeper release whose protocol, files and answers Aviary follows.
+    /// The ZooKeeper release whose protocol, file formats and responses Aviary is compatible with.
     package static let compatible = "3.9.5"
 }
 

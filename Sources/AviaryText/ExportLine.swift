@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// One node of an export, which has one line of JSON per node, parents first.
+/// One node of an export. An export has one line of JSON per node, parents first.
 ///
 /// `{"format":2,"path":"/b","kind":"persistent","data":"new","base64":"bmV3","acl":[["cdrwa","world","anyone"]]}`:
 /// `data` is null where the bytes are not text, and `base64` is null for null data.

@@ -29,7 +29,8 @@ extension JSONWriter {
     package mutating func add(data: [UInt8]?, withBytes: Bool) {
         add("dataLength", data?.count ?? 0)
         guard withBytes else { return }
-        // The shell writes text in `data`, so only `base64` has the same meaning in every tool.
+        // The shell's JSON has text in `data`, so the bytes are repeated in `base64`, the only
+        // member that has the same meaning in every tool.
         let text = data.map { Base64.encode($0).description }
         for key: StaticString in ["data", "base64"] {
             if let text { add(key, text) } else { addNull(key) }

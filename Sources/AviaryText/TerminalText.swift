@@ -3,8 +3,8 @@ import AviaryWire
 /// Escapes control characters in untrusted text, from nodes, servers or certificates, before it
 /// reaches a terminal. Pipes and files get the text unchanged.
 package enum TerminalText {
-    /// A random placeholder for ESC in this program's own colour codes. Untrusted text cannot know
-    /// the placeholder, and even with it could only select a colour.
+    /// A random placeholder for ESC in this program's own colour codes. An attacker cannot know the
+    /// placeholder, and even guessing it would only allow selecting a colour.
     package static let styleMark =
         Unicode.Scalar(UInt32.random(in: 0x100000..<0x10FFFE)) ?? "\u{10FFFD}"
 

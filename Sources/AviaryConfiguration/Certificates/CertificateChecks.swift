@@ -56,7 +56,7 @@ package struct CertificateChecks: Sendable {
         ]
     }
 
-    /// Rejects new files if they have more errors than the files in use.
+    /// Rejects reloaded TLS files if they have more errors than the files in use.
     package func checkReload(from old: TLSContext, to new: TLSContext) throws(TLSFileError) {
         let before = findings(of: old).filter { $0.weight == .wrong }
         let after = findings(of: new).filter { $0.weight == .wrong }

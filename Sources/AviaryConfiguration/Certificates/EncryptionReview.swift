@@ -83,7 +83,7 @@ package struct EncryptionReview: Sendable {
             ? "\(encryption.secureClientPort)" : "\(configuration.clientPort)"
     }
 
-    /// Reports a side that does not use TLS, which is an error if it has a key store.
+    /// Reports a side that does not use TLS. This is an error if a key store is configured for it.
     private mutating func addMissingUse(_ side: TLSSide) {
         let key = "\(side.prefix)keyStore.location"
         let use = side == .clients ? "secureClientPort=2281" : "sslQuorum=true"

@@ -68,7 +68,7 @@ extension ConfigurationKey {
             example: "false", note: "Aviary's cryptography is not validated by FIPS.")
     }
 
-    /// The same keys for either side.
+    /// The key store and trust store settings, which are the same for each side.
     @KeyList private static func stores(of side: TLSSide) -> [ConfigurationKey] {
         let prefix = side.prefix
         ConfigurationKey(

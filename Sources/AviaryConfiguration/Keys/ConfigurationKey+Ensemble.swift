@@ -1,7 +1,7 @@
 import AviaryCore
 import Zab
 
-/// The members of an ensemble, and how they find and follow each other.
+/// Ensemble membership, leader election and synchronization.
 extension ConfigurationKey {
     @KeyList static var ensemble: [ConfigurationKey] {
         ConfigurationKey(

@@ -1,5 +1,4 @@
-/// Keys of parts of Apache's server for which Aviary has no equivalent, or whose equivalent needs
-/// no tuning.
+/// Keys that tune components of Apache's server which Aviary either lacks or does not need to tune.
 extension ConfigurationKey {
     @KeyList static var tuning: [ConfigurationKey] {
         ConfigurationKey(

@@ -7,7 +7,7 @@ import Synchronization
 /// client logs in.
 package struct AuthToLocalRules: Sendable {
     package struct ParseError: Error, Hashable {
-        /// Continues a sentence that starts with the key.
+        /// The rest of the error message, which starts with the key.
         package let reason: String
     }
 
@@ -154,7 +154,8 @@ private struct Template: Sendable {
         }
     }
 
-    /// A group number consumes digits as long as it still names an existing group.
+    /// Reads a group reference. A group number takes as many digits as still name an existing
+    /// group.
     private static func readGroup(_ rest: inout Scalars, _ groups: [String?]) -> Int? {
         if rest.skip("{") {
             return rest.take(through: "}").flatMap { groups.firstIndex(of: String($0)) }

@@ -53,7 +53,7 @@ package struct KerberosLogin: Hashable, Sendable {
         usesKeytab && (!usesTicketCache || Files.exists(keytab))
     }
 
-    /// - Parameter reason: continues a sentence that starts with the section's name.
+    /// - Parameter reason: the rest of the error message, which starts with the section's name.
     package func error(_ reason: String) -> ConfigurationError {
         ConfigurationError(file: file, line: nil, reason: "section \(section) \(reason)".onOneLine)
     }

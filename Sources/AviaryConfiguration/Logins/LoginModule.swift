@@ -40,7 +40,8 @@ package struct LoginModule {
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// Replaces `${name}` in a value. `${$}`, which Java lacks, is a dollar sign.
+    /// Replaces each `${name}` in a value. As an extension to Java's syntax, `${$}` is a dollar
+    /// sign.
     ///
     /// Source: sun.security.util.PropertyExpander and ConfigFile, Java 17.
     package static func expand(

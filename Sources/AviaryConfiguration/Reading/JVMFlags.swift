@@ -39,7 +39,8 @@ package struct JVMFlags {
     }
 
     /// The flags from the shell files alone, for tools that do not run in the server's environment.
-    /// Files that cannot be evaluated are skipped, so that they never prevent a backup.
+    /// If a file cannot be evaluated, no flags are returned, so that such a file never prevents a
+    /// backup.
     package static func stored(beside file: String) -> JVMFlags {
         (try? JVMFlags(in: directory(of: file), environment: { _ in nil })) ?? JVMFlags()
     }
@@ -97,7 +98,8 @@ package struct JVMFlags {
     ) throws(ConfigurationError) {
         guard let first = command.words.first, !Self.inertCommands.contains(first) else { return }
         let arguments = command.words.dropFirst()
-        // As in `JVMFLAGS=-Xmx1g -Dname=value`, whose author forgot the quotes.
+        // A `-D` flag as a separate word usually means missing quotes, as in
+        // `JVMFLAGS=-Xmx1g -Dname=value`.
         let strays = arguments.filter { $0.hasPrefix("-D") }
         if first != "echo", let flag = strays.compactMap(JavaOptions.securityConcern).first {
             throw Self.refusal(flag, file, command)

@@ -69,7 +69,7 @@ enum JavaOptions {
     private static let logging = [
         "log.", "log4j", "root.logger", "console.", "tracelog.", "jmx.", "auditlog.",
     ]
-    /// The keys that Apache also reads only from the file.
+    /// The keys that Apache's server reads only from `zoo.cfg`, never from JVM flags.
     ///
     /// Source: QuorumPeerConfig.parseProperties, ZooKeeper 3.9.5.
     private static let onlyInFile: Set<String> = [

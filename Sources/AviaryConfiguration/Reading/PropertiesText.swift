@@ -1,4 +1,4 @@
-/// The syntax of Java's properties files: what `zoo.cfg` is written in.
+/// The syntax of Java's properties files, which `zoo.cfg` uses.
 ///
 /// Comments begin with `#` or `!`; a key ends at the first `=`, `:` or blank; a backslash at the
 /// end of a line continues it; `\t`, `\n`, `\r`, `\f` and `\uXXXX` are escapes, and a backslash
@@ -58,7 +58,7 @@ package enum PropertiesText {
     private struct LogicalLine {
         var units: [UInt16] = []
         var number: Int
-        /// The number of natural lines.
+        /// The number of physical lines that this logical line spans.
         var count = 0
     }
 
@@ -177,7 +177,7 @@ private struct EntryReader {
     }
 }
 
-/// The UTF-16 code units that the syntax gives a meaning.
+/// The UTF-16 code units that have a special meaning in the syntax.
 private enum Unit {
     static let tab: UInt16 = 0x09
     static let newline: UInt16 = 0x0A

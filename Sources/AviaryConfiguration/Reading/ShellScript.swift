@@ -4,7 +4,8 @@ struct ShellScript {
         var words: [String] = []
         /// The one-based line number.
         let line: Int
-        /// Whether only a shell could tell if the command runs, or if its effect lasts.
+        /// Whether the command may be skipped, or its effect may be local to a subshell or
+        /// function. Only running a shell could decide that.
         var isConditional: Bool
         /// Whether a quote or bracket is still open at the end of the file.
         var isUnfinished = false
@@ -18,7 +19,8 @@ struct ShellScript {
     /// The number of open `if`, `case`, loops, functions and subshells.
     private var depth = 0
     private var followsOperator = false
-    /// After `return`, `exit` or the start of a here-document, any line may be skipped.
+    /// Set after `return`, `exit` or the start of a here-document, because the following lines may
+    /// never run.
     private var mayHaveEnded = false
     private var isUnfinished = false
 
@@ -42,7 +44,7 @@ struct ShellScript {
             } else if !Self.connectors.contains(word) {
                 command.words.append(word)
             }
-            // As in `function name {`.
+            // `function name {` opens a block, although `{` is not the first word.
             if word == "{", command.words.first == "function" {
                 depth += 1
                 return command
@@ -95,7 +97,7 @@ struct ShellScript {
                 text.append(Self.unknown)
             case "$": text += expansion(variable)
             case "=" where !isQuoted && rest.first == "(":
-                // An array.
+                // An array assignment, whose value is treated as unknown.
                 _ = enclosed(closing: ")")
                 text += "=\(Self.unknown)"
             default:

@@ -70,7 +70,8 @@ extension ZooCfgReading {
         do throws(ConfigurationError) {
             return (try read(members, file: path, version: version), path)
         } catch {
-            // An ensemble has committed this list, so refusing it would keep every member from starting.
+            // Accept an invalid list that an ensemble has already committed, because rejecting it
+            // would prevent every member from starting.
             let lines = members.map { "\($0.key)=\($0.value)"[...] }
             guard version.epoch > 0,
                 let committed = try? EnsembleConfiguration(lines: lines, version: version)
@@ -132,7 +133,8 @@ extension ZooCfgReading {
         return Int64(digits, radix: 16).map { Zxid($0) } ?? .zero
     }
 
-    /// A proposed reconfiguration binds a server even if it has not been committed.
+    /// Reads the proposed membership from the `.dynamic.next` file. A server must honour a proposed
+    /// reconfiguration even if it has not been committed.
     private func proposedMembers(
         readFile: TextFileReader
     ) throws(ConfigurationError) -> EnsembleConfiguration? {
@@ -325,7 +327,8 @@ extension ZooCfgReading {
         try check(
             "secureClientPort", keys.secureClientPort, keys.secureClientPortAddress,
             against: listed, of: own)
-        // Only a reconfiguration can correct a committed line, so the member has to start.
+        // A committed member line can only be corrected by a reconfiguration, so warn about the
+        // missing key store instead of refusing to start.
         if members.version.counter > 0, keys.clients.keyStoreLocation == nil {
             return warn(
                 "ssl.keyStore.location",

@@ -1,6 +1,6 @@
 import AviaryDigests
 
-/// Settings that look like protection, and have no effect.
+/// Warnings and errors for security settings that are set but have no effect.
 extension ZooCfgReading {
     mutating func warnAboutInactiveKeys() {
         let security = configuration.security
@@ -19,7 +19,7 @@ extension ZooCfgReading {
         }
     }
 
-    /// Reports the entries that are keys of `zoo.cfg` and are not set elsewhere.
+    /// Warns about `zoo.cfg` keys that are set only in an environment variable that Aviary ignores.
     ///
     /// - Throws: if one of the ignored entries is a security setting.
     mutating func checkIgnored(_ entries: [PropertiesText.Entry]) throws(ConfigurationError) {
@@ -36,8 +36,9 @@ extension ZooCfgReading {
         }
     }
 
-    /// Without a trust store of their own, Apache's members use Java's default trust store, which a
-    /// flag can narrow. Aviary's members would trust every public CA.
+    /// Rejects `-Djavax.net.ssl.trustStore` if the members have no trust store of their own. In
+    /// Apache's server that flag restricts the trusted CAs; Aviary ignores it, and would trust
+    /// every public CA.
     func checkJavaTrustStore() throws(ConfigurationError) {
         let property = "javax.net.ssl.trustStore"
         guard configuration.security.javaProperties.exposed[property] != nil,

@@ -131,8 +131,8 @@ extension ZooCfgReading {
         return ServerConfiguration.defaultSnapshotSizeFactor
     }
 
-    /// Why a path is probably not the intended directory; nil if it looks right. Apache silently
-    /// creates such directories, and starts empty instead of with the old data.
+    /// A warning if a path is probably not the intended directory; otherwise nil. Apache's server
+    /// silently creates such a directory, and starts empty instead of with the old data.
     private static func doubt(aboutPath path: String) -> String? {
         let remedy: String
         if path.contains(" #") || path.contains("\t#") {

@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// Values and messages.
+/// Value parsing, and the construction of errors and warnings.
 extension ZooCfgReading {
     /// A decimal number, or a hexadecimal one after `0x`.
     func number(

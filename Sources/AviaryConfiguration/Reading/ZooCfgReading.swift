@@ -53,7 +53,8 @@ struct ZooCfgReading {
             entries: others.filter { last[$0.key] == $0 }.map(\.withoutSecret) + memberEntries)
         for entry in others where last[entry.key] == entry {
             try take(entry)
-            // An unknown key does not apply, and may be a misspelled key that holds a password.
+            // Do not log an unknown key's value: the key has no effect, and may be a misspelled
+            // password key.
             let isKnown = ConfigurationKey.named(entry.key) != nil
             if isKnown, entry.source.map(flagSources.contains) == true {
                 warn(entry, "applies, since no zoo.cfg overrides it", isNote: true)
@@ -84,7 +85,8 @@ struct ZooCfgReading {
         }
     }
 
-    /// Templates leave `clientPortAddress=` empty; Apache treats that as the default.
+    /// Whether an empty value is applied; throws if the key needs a value. Configuration templates
+    /// often leave `clientPortAddress=` empty, which Apache treats as the default.
     private mutating func mayBeEmpty(
         _ entry: PropertiesText.Entry, _ key: ConfigurationKey
     ) throws(ConfigurationError) -> Bool {
@@ -161,7 +163,8 @@ extension ZooCfgReading {
         }
     }
 
-    /// Choosing between two directories could serve an empty tree in place of the real one.
+    /// Resolves a relative directory. Throws if both candidate directories exist, because choosing
+    /// the wrong one could serve an empty tree instead of the real data.
     private func locate(
         _ key: String, _ path: String, _ exists: (String) -> Bool
     ) throws(ConfigurationError) -> String {

@@ -10,8 +10,8 @@ final class CShell {
     let jobs = BackgroundJobs()
     let watches: ShellWatches
     let printsModes: Bool
-    /// The timer that `get` and `ls` report. As in cli_mt, `ls` resets it but `get` does not. In
-    /// cli_mt the timer starts at 1970; here it starts when the shell does.
+    /// The start of the elapsed time that `get` and `ls` print. As in cli_mt, `ls` resets it but
+    /// `get` does not. Its initial value is 1970 in cli_mt, and the shell's start here.
     var clock = ContinuousClock.now
     var isVerbose = false
     private(set) var isOver = false
@@ -28,7 +28,7 @@ final class CShell {
         }
     }
 
-    /// Everything but `myid` goes to standard error.
+    /// Prints a line to standard error, which gets all output except that of `myid`.
     static func say(_ text: String) { writeToStandardError(text + "\n") }
     func say(_ text: String) { Self.say(text) }
 
@@ -43,7 +43,7 @@ final class CShell {
                 do throws(ClientError) {
                     try await zk.run()
                 } catch {
-                    // The final state reports the same error.
+                    // Ignored, because the session's final state reports the same error.
                 }
             }
             while !isOver, let line = await lines.next(prompt: { "" }) {

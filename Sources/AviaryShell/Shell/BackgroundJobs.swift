@@ -27,7 +27,8 @@ final class BackgroundJobs {
 
     private func runJobs() async {
         await withDiscardingTaskGroup { group in
-            // Jobs start directly on the actor; a hop could reorder their events.
+            // Pass the job itself, so that it starts directly on the actor. An extra executor hop
+            // could reorder the jobs' events.
             for await job in jobs { group.addTask(operation: job) }
             group.cancelAll()
         }

@@ -75,7 +75,8 @@ struct Invocation: Sendable {
     init(_ command: Command, _ words: ArraySlice<String>) throws(ShellError) {
         self.command = command
         var words = words
-        // Built-in commands take no options, and redo's number may be negative.
+        // A command without options or a connection takes every word as an argument, since `redo`'s
+        // number may be negative.
         var isPastOptions = command.options.isEmpty && !command.needsConnection
         var hasMark = false
         while let word = words.popFirst() {

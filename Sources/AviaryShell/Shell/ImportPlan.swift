@@ -2,9 +2,11 @@ import AviaryClient
 import AviaryCommandLine
 import AviaryText
 
-/// An import whose whole file has been checked, against the live tree and by the servers.
+/// An import whose whole file has been validated against the live tree and by a dry run on the
+/// servers.
 ///
-/// It keeps the paths in memory, but no values: those are read again when they are written.
+/// Only the paths are kept in memory. Each node's data is read from the file again when the node is
+/// written.
 struct ImportPlan {
     struct Options: Sendable {
         let overwrites: Bool
@@ -15,7 +17,7 @@ struct ImportPlan {
     private struct Entry: Sendable {
         let target: Path
         let lineNumber: Int
-        /// Shows whether the line is still the one that was checked.
+        /// The line's hash, to detect a change to the file after it was validated.
         let lineHash: Int
         let attributes: WriteDryRun.Attributes
         let dataByteCount: Int
@@ -36,8 +38,8 @@ struct ImportPlan {
 
     typealias Counts = (created: Int, replaced: Int)
 
-    /// Checks a file, and imports it. This leaves the shell's thread, which must keep sending the
-    /// pings that keep the session alive.
+    /// Validates a file, and imports it. The work runs off the shell's thread, because that thread
+    /// must keep sending the pings that keep the session alive.
     static func run(
         file: String, below top: Path, _ client: ZooKeeper, _ options: Options,
         note: @ShellActor @Sendable (String) -> Void
@@ -89,7 +91,7 @@ struct ImportPlan {
 
     /// Parses every line.
     ///
-    /// - Returns: the counters that the nodes need.
+    /// - Returns: the sequence counters that the imported nodes need.
     private mutating func read(below top: Path) throws(ShellError) -> ChildCounters {
         try file.rewind()
         while isOld, let line = try file.next() { isOld = ExportedNode.isOld(line.bytes) }
@@ -143,7 +145,8 @@ struct ImportPlan {
         var known = existing
         for entry in entries where !existing.contains(entry.target) {
             let target = entry.target
-            // The root is missing in a new chroot, whose parent only the dry run can check.
+            // In a new chroot the root itself does not exist yet. Its parent is outside the chroot,
+            // so only the dry run can check it.
             if target != .root, let parent = target.parent, known.insert(parent).inserted,
                 try await findExisting(among: [parent]).isEmpty
             {
@@ -243,7 +246,8 @@ struct ImportPlan {
         }
     }
 
-    /// Not pipelined: after a refusal, the old value must keep its ACL, and later nodes their values.
+    /// Replaces a node's data and ACL. The requests are not pipelined: if `setData` is rejected,
+    /// the node must keep its old ACL, and later nodes must keep their old data.
     private func overwrite(_ entry: Entry, with data: [UInt8]?) async throws(ShellError) {
         do throws(ClientError) {
             _ = try await client.submit(.setData(entry.target, data)).value

@@ -1,7 +1,7 @@
 import AviarySystem
 import NIOPosix
 
-/// Where the shell's lines come from.
+/// A source of command lines for the shell.
 @ShellActor
 protocol LineSource {
     /// The next line; nil at EOF.

@@ -1,7 +1,7 @@
 import NIOCore
 import NIOPosix
 
-/// The actor that the whole shell runs on, which shares the client's I/O thread.
+/// The actor on which the whole shell runs. It shares the client's I/O thread.
 ///
 /// Its queue preserves the client's delivery order, so an event that arrived before a reply is
 /// printed first. It also lets a single command run without waking a second thread.
@@ -17,7 +17,7 @@ actor ShellActor {
         unsafe Self.executor.asUnownedSerialExecutor()
     }
 
-    /// Runs `body` on this actor, with the nonisolated functions it awaits on the same thread.
+    /// Runs `body` on this actor. Nonisolated functions that `body` awaits run on the same thread.
     static func run<Result: Sendable>(
         _ body: @ShellActor @Sendable () async -> Result
     ) async -> Result {

@@ -50,7 +50,7 @@ final class ShellSession {
             do throws(ClientError) {
                 try await zk.run()
             } catch {
-                // The final state reports the same error.
+                // Ignored, because the session's final state reports the same error.
             }
         }
     }

@@ -21,13 +21,14 @@ final class ShellWatches {
 
     private struct Printed {
         let event: WatchEvent
-        /// The next unassigned watch number when the event was printed. `reporters` holds the
-        /// watches that have reported the event.
+        /// The next unassigned watch number when the event was printed; only watches with lower
+        /// numbers can report the same event. `reporters` holds the numbers of those that already
+        /// have.
         let newest: Int
         var reporters: Set<Int>
     }
 
-    /// Something to report: a change, or the removal of watches of one kind.
+    /// A notification to print: a change to a node, or the removal of watches of one kind.
     struct News {
         let type: WatchEvent.Kind?
         let removed: Kind?
@@ -61,7 +62,7 @@ final class ShellWatches {
             do throws(ClientError) {
                 for try await event in watch { took(event, number) }
             } catch {
-                // The session's state change reports the error.
+                // Ignored, because the session's state change reports the error.
             }
         }
     }

@@ -38,9 +38,11 @@ enum TreeWalk {
         return nodes.sorted { isBefore($0.path, $1.path) }
     }
 
-    /// Reads a subtree with one request for each parent, where the server lists stats.
+    /// Reads a subtree with one request per parent node, if the server can list children with their
+    /// stats.
     ///
-    /// - Returns: nil after any failure. The plain walk then works, or reports the node at fault.
+    /// - Returns: nil after any failure. The caller then falls back to the ordinary walk, which
+    ///   either succeeds or reports the node that failed.
     private static func listedNodes(_ shell: Shell, _ top: Path) async -> [(
         path: Path, stat: Stat
     )]? {

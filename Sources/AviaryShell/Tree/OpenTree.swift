@@ -3,7 +3,7 @@ import AviaryText
 
 /// The expanded part of a tree. Only visible nodes are kept.
 struct OpenTree {
-    /// How many children are shown initially, and how many each extension adds.
+    /// The number of children shown at first, and added by each call of `extend`.
     static let pageCount = 100
 
     struct Node {

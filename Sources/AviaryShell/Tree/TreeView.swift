@@ -20,7 +20,7 @@ final class TreeView {
     private let output = Output()
     /// Set once the terminal has been restored.
     private var isOver = false
-    /// Why the display may be stale.
+    /// A status message that explains why the display may be stale; nil if there is no problem.
     private var trouble: String?
 
     private var lines: [OpenTree.Line] = []
@@ -102,7 +102,8 @@ final class TreeView {
                 try await reader.read(due, zk)
             } catch {
                 if error.code != .connectionLost { return }
-                // The retry waits for the next connection.
+                // Read these nodes again; the retried requests wait until the client has
+                // reconnected.
                 watches.mark(due)
             }
             draw()

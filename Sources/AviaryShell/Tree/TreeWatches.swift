@@ -34,7 +34,8 @@ final class TreeWatches {
                 do throws(ClientError) {
                     for try await _ in watch { self?.mark([path]) }
                 } catch {
-                    // Rereading the node reports that the session has ended.
+                    // The session has ended. Mark the node, so that the next read fails and reports
+                    // it.
                     self?.mark([path])
                 }
             }

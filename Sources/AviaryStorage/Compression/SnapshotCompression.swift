@@ -86,11 +86,11 @@ enum SnappyStream {
 
 /// The decompressed contents of a snapshot.
 ///
-/// It is held in memory, because the sections after the tree are identified by the number of bytes
-/// remaining.
+/// The contents are held in memory, because the reader needs the total size: it identifies the
+/// sections after the tree by the number of bytes remaining.
 struct DecompressedSnapshot: Sendable {
     private var pieces: [[UInt8]] = []
-    /// Where each piece begins.
+    /// The offset at which each piece begins.
     private var starts: [Int] = []
     private(set) var count = 0
     private let maximumBytes: Int

@@ -9,7 +9,7 @@ package struct Adler32: Hashable, Sendable {
     private var high: UInt64 = 0
 
     private static let modulus: UInt64 = 65521
-    /// The bytes to add between reductions, well below what would overflow 64 bits.
+    /// The number of bytes summed between two modulo reductions; far too few to overflow 64 bits.
     private static let runByteCount = 1 << 24
 
     package init() {}

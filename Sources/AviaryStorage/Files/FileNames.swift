@@ -63,7 +63,7 @@ package struct LogFile: Hashable, Sendable {
         return LogFile(entry) != nil || LogFile(replaced: entry) != nil
     }
 
-    /// A hint for an operator who named a directory without logs, which may be elsewhere.
+    /// The hint shown when a directory has no logs: they may be in a separate `dataLogDir`.
     package static func noteThatNoneIs(in directory: String) -> String {
         "there is no log in \(directory); if the server has a dataLogDir, name it with --log-dir"
     }

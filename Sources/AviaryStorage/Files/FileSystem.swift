@@ -1,9 +1,10 @@
 /// The files of one directory, by name. The real implementation is `PosixFiles`; the simulator's
-/// can lose what was not synced.
+/// implementation can lose unsynced writes.
 ///
 /// Offsets and sizes are in bytes.
 package protocol FileSystem: ~Copyable {
-    /// The directory, for messages. Equal only for values that refer to the same directory.
+    /// The directory's path, for messages. Two values have equal paths only if they refer to the
+    /// same directory.
     var directory: String { get }
     /// The files in the directory, in no particular order.
     func list() throws(StorageError) -> [FileEntry]

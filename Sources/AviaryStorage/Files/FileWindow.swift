@@ -39,7 +39,7 @@ struct FileWindow: Sendable {
         return bytes.count >= count
     }
 
-    // MARK: What is in the window
+    // MARK: Reading from the window
     // Passes a range of bytes, which must lie within the window, to `body`. A closure is needed
     // because a span of a `var` cannot be returned.
 
@@ -70,7 +70,7 @@ struct FileWindow: Sendable {
         return checksum.value
     }
 
-    /// - Returns: what was decoded, and how many bytes it took.
+    /// - Returns: the decoded value, and the number of bytes consumed.
     func decode<Value>(
         _ offsets: Range<Int>, _ body: (inout JuteReader) throws(WireError) -> Value
     ) throws(WireError) -> (value: Value, byteCount: Int) {

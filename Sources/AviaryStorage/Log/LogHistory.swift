@@ -34,9 +34,10 @@ package enum LogHistory {
     /// LearnerHandler.syncFollower and queueCommittedProposals, ZooKeeper 3.9.5.
     ///
     /// - Precondition: `last` is durable.
-    /// - Parameters: - batchBytes: the batch ends with the entry at which the entries after `first`
-    ///   reach this size. - limitBytes: the maximum size of all entries through `last`. If nil,
-    ///   entries after the batch are not checked.
+    /// - Parameters:
+    ///   - batchBytes: the batch ends as soon as its entries after `first` reach this total size.
+    ///   - limitBytes: the maximum size of all entries through `last`. If nil, entries after the
+    ///     batch are not checked.
     /// - Returns: nil if the log does not reach back that far, if an entry is missing
     ///   (ZOOKEEPER-2418), or if the entries exceed `limitBytes`.
     package static func read<Files: FileSystem & ~Copyable>(
@@ -61,8 +62,8 @@ package enum LogHistory {
         return run.isEnded && !run.isBroken ? run.batch : nil
     }
 
-    /// Whether the log has every transaction after `first` through `last`. O(bytes of the logs
-    /// between).
+    /// Whether the log has every transaction after `first` through `last`. O(size of the logs in
+    /// that range).
     static func leads<Files: FileSystem & ~Copyable>(
         from first: Zxid, to last: Zxid, in files: borrowing Files
     ) throws(StorageError) -> Bool {
@@ -131,7 +132,7 @@ package enum LogHistory {
     }
 }
 
-/// A ring buffer of the most recently read entries, without gaps.
+/// A bounded queue of the most recently read entries, with no gaps between their zxids.
 struct RecentEntries: Sendable {
     private let limit: Int
     private let byteLimit: Int

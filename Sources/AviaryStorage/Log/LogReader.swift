@@ -3,13 +3,13 @@ import NIOCore
 
 /// Reads a log file entry by entry, a window at a time.
 ///
-/// Apache treats any anomaly as the end of the file. This reader scans past it, so that one corrupt
-/// byte cannot silently hide intact entries. Source: FileTxnLog.FileTxnIterator.next, ZooKeeper
-/// 3.9.5.
+/// Apache's server treats any unreadable entry as the end of the file. This reader scans past such
+/// an entry, so that one corrupt byte cannot silently hide intact entries. Source:
+/// FileTxnLog.FileTxnIterator.next, ZooKeeper 3.9.5.
 struct LogReader: Sendable {
     private let file: LogFile
     private var window: FileWindow
-    /// Where the next entry begins.
+    /// The offset of the next entry.
     private(set) var offset: Int
     /// The last entry's payload, which stays in the window until the next read.
     private var payloadOffsets = 0..<0
@@ -31,7 +31,7 @@ struct LogReader: Sendable {
         var end: Int { payload.upperBound + 1 }
     }
 
-    /// - Parameter offset: where an entry begins.
+    /// - Parameter offset: the offset of the first entry to read.
     init(_ file: LogFile, at offset: Int = LogFormat.headerByteCount) {
         self.file = file
         self.offset = offset
@@ -175,7 +175,7 @@ struct LogReader: Sendable {
     }
 }
 
-// MARK: - Where the entries end
+// MARK: - Detecting the end of the log
 
 extension LogReader {
     /// Classifies the bytes at which no entry can be read: a clean end, a torn write, or

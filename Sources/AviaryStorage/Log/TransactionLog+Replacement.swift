@@ -4,8 +4,8 @@ package import AviaryWire
 /// Changes to a learner's stored history that synchronization with a leader requires.
 extension TransactionLog where Files: ~Copyable {
     /// Call before appending a member's transaction. Ensures that Apache's server can start on this
-    /// directory even if the transaction is the first of an epoch that is not yet saved as current.
-    /// Does nothing within an epoch.
+    /// directory even if the transaction is the first of an epoch that is not yet saved in
+    /// `currentEpoch`. Does nothing if the epoch is the same as the previous transaction's.
     ///
     /// - Parameter epochFiles: the directory of `EpochFiles`.
     package mutating func enterEpoch(
@@ -32,7 +32,8 @@ extension TransactionLog where Files: ~Copyable {
     ) throws(StorageError) -> ReplacedFiles? {
         try roll()
         let number = try ReplacedFiles.next(snapshots.files, logs: files)
-        // An interrupted truncation leaves one extra set of replaced files.
+        // Trim first too, because an interrupted truncation may have left an extra set of replaced
+        // files.
         try ReplacedFiles.trim(to: ReplacedFiles.maximumCount, &snapshots.files, logs: &files)
         try snapshots.replaceAll(after: zxid, number)
         try cut(after: zxid, number)
@@ -47,8 +48,8 @@ extension TransactionLog where Files: ~Copyable {
     ///
     /// - Parameter didWrite: called with the size of each chunk, so that the caller can throttle
     ///   the write.
-    /// - Returns: the files that were set aside; nil if there were none, or only an earlier
-    ///   snapshot from a leader.
+    /// - Returns: the files that were set aside; nil if there were none, or if they held only an
+    ///   earlier snapshot from a leader, which is deleted.
     /// - Throws: if the disk fails. The call may be retried, but nothing else may be done until it
     ///   succeeds: the old log may be gone.
     @discardableResult
@@ -79,7 +80,7 @@ extension TransactionLog where Files: ~Copyable {
                 try files.close(log.name)
                 break
             }
-            // Created but never written to.
+            // This log was created, but no entry was written to it.
             try files.remove(log.name)
         }
         try files.syncDirectory()
@@ -99,8 +100,8 @@ extension TransactionLog where Files: ~Copyable {
         }
     }
 
-    /// Copies a log's tail to its own file before truncation. Best effort, since the leader's
-    /// history is authoritative.
+    /// Copies the tail of a log to a separate file before the log is truncated. A failed copy is
+    /// ignored, since the leader's history is authoritative.
     private mutating func keepEnd(
         of log: LogFile, from offset: Int, after zxid: Zxid, _ number: Int
     ) throws(StorageError) {

@@ -5,9 +5,9 @@ import NIOCore
 /// entries, with preallocated space.
 ///
 /// After an error the appended entries are kept, and `flush` may be retried. The file's contents
-/// after the last sync are then unknown, and a later successful sync would not prove that the
-/// failed sync lost nothing. So the file is truncated to the last synced position, and the entries
-/// go to a new file.
+/// after the last successful sync are then unknown: a failed fsync may lose data even if the next
+/// fsync succeeds. So the file is truncated to the last synced position, and the entries go to a
+/// new file.
 ///
 /// Source: FileTxnLog, ZooKeeper 3.9.5, which exits at the first error. Nothing may be acknowledged
 /// before `flush` has returned.
@@ -33,9 +33,11 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
         var size = 0
     }
 
-    /// - Parameters: - preallocateBytes: the steps in which a file grows; 0 lets it grow as it is
-    ///   written. - sizeLimitBytes: the log is rolled once a file exceeds this; 0 means no limit. -
-    ///   lastZxid: the last zxid in the log, as recovered.
+    /// - Parameters:
+    ///   - preallocateBytes: the size by which a file is extended at a time; 0 disables
+    ///     preallocation.
+    ///   - sizeLimitBytes: the log is rolled once a file exceeds this; 0 means no limit.
+    ///   - lastZxid: the last zxid in the log, as recovered.
     package init(
         files: consuming Files, preallocateBytes: Int, sizeLimitBytes: Int, lastZxid: Zxid
     ) {
@@ -127,7 +129,8 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
         segment.position = end
         current = segment
         firstPending = nil
-        // `clear` alone would keep the capacity of the largest burst.
+        // Free a large buffer, because `clear` would keep the capacity of the largest batch
+        // forever.
         if pending.capacity > Self.keptByteCount {
             pending = ByteBuffer()
         } else {

@@ -78,7 +78,8 @@ package struct Backup: Sendable {
         _ pause: () -> Void
     ) throws(StorageError) -> DataTree {
         self = Backup(settings)
-        // Read the lineage before the logs, which only grow.
+        // Read the lineage file before the logs. The logs only grow, so they will then contain
+        // everything that the file records as committed.
         var source = settings.recovery
         source.summary = try LineageFile.load(last: .zero, in: files)
         try Repair.checkNoneIsUnfinished(in: files)
@@ -86,13 +87,15 @@ package struct Backup: Sendable {
         let newest = try copySnapshots(files, &target)
         try copyLogs(neededBy: newest, logFiles, &target, pause)
         epochs = try FileCopy.copyEpochs(from: files, to: &target)
-        // The member's recovery may have ended after the logs were copied.
+        // The copied logs may date from the member's recovery even if that has finished since, so
+        // mark the copy as recovering.
         if wasRecovering, !epochs.contains(RecoveringFile.name) {
             try RecoveringFile.write(in: &target)
             epochs.append(RecoveringFile.name)
         }
         if epochs.contains(RecoveringFile.name) { notes.append(Self.recoveringNote) }
-        // The server may have committed more by now than the copied logs hold.
+        // The copied lineage file may record a later commit point than the copied logs reach, so
+        // restore the commit point that was read before the logs.
         let committed = source.summary?.committed ?? .zero
         if let later = try LineageFile.load(last: .zero, in: target), later.committed > committed {
             try LineageFile.note(committed: committed, in: &target)
@@ -176,7 +179,8 @@ package struct Backup: Sendable {
                 if let last, repair?.action == .mark { return (last.start, zxidBefore) }
                 return (repair?.offset ?? log.size, last?.zxid)
             } catch {
-                // A later page of a concurrent write may become visible before an earlier one.
+                // The server is still writing the last log, and a later page of a write may become
+                // visible before an earlier page. That looks like corruption, so read again.
                 guard isLast, error.code == .corrupt, look < Self.looks else { throw error }
             }
             look += 1

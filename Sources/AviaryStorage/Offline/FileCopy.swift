@@ -47,11 +47,11 @@ enum FileCopy {
 
     /// Copies whichever of a member's epoch and history files exist.
     ///
-    /// A server raises the accepted epoch before the current epoch, so the files are read in the
-    /// reverse order: the copy never has a current epoch that was not accepted. Likewise, the copy
-    /// never has a history id without a lineage.
+    /// A server raises `acceptedEpoch` before `currentEpoch`, so the files are read in the reverse
+    /// order: the copy's current epoch then never exceeds its accepted epoch. For the same reason,
+    /// the history id is read before the lineage.
     ///
-    /// - Returns: the names of what was copied.
+    /// - Returns: the names of the copied files.
     static func copyEpochs<Source: FileSystem & ~Copyable, Target: FileSystem & ~Copyable>(
         from source: borrowing Source, to target: inout Target
     ) throws(StorageError) -> [String] {

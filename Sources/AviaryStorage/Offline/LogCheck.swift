@@ -25,7 +25,7 @@ package struct LogCheck: Hashable, Sendable {
         package let offset: Int
         /// A description of the problem.
         package let message: String
-        /// What startup does when it encounters the problem.
+        /// The effect of the problem on server startup.
         package let consequence: String
     }
 
@@ -154,7 +154,7 @@ package struct LogCheck: Hashable, Sendable {
 }
 
 extension LogRepair {
-    /// Describes what startup does about this repair.
+    /// A description of how startup performs this repair.
     package var order: String {
         switch action {
         case .remove: "startup removes \(log.name), which holds no transaction"

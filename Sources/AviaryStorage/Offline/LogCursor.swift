@@ -21,11 +21,13 @@ package struct LogCursor: Sendable {
     private let isFollowing: Bool
     /// The newest log that was listed.
     private var newest: LogFile?
-    /// The irregular endings of files that did not end with a complete entry.
+    /// The repairs needed by the files that did not end with a complete entry.
     package private(set) var ends: [LogRepair] = []
 
-    /// - Parameters: - names: the files to read; nil means all logs. - zxid: logs that end before
-    ///   it are left out. - following: whether `refresh` will be called to read later appends.
+    /// - Parameters:
+    ///   - names: the files to read; nil means all logs.
+    ///   - zxid: logs that end before this zxid are skipped.
+    ///   - following: whether `refresh` will be called to read later appends.
     package init<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files, names: [String]? = nil, from zxid: Zxid = .zero,
         following: Bool = false

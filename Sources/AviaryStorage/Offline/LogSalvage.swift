@@ -12,13 +12,15 @@ package struct LogSalvage: Sendable {
     package private(set) var corruptions: [Corruption] = []
     /// Intact transactions that follow a missing one, and so cannot be applied.
     package private(set) var discardedCount = 0
-    /// Whether a corrupt entry came after the last applied one. It may have been the end of an epoch.
+    /// Whether a corrupt entry follows the last applied entry. If so, a jump to a new epoch is not
+    /// accepted, because the corrupt entry may have been the last of the old epoch.
     private var isPastCorruption = false
 
     package init() {}
 
     /// - Parameter discard: called with each intact transaction that is left out, in order.
-    /// - Returns: the tree, without sessions: their clients may have seen what is lost.
+    /// - Returns: the tree with all sessions closed, because their clients may have seen the lost
+    ///   transactions.
     package mutating func recover<Files: FileSystem & ~Copyable>(
         snapshots files: borrowing Files, logs logFiles: borrowing Files,
         settings: Recovery.Settings, discard: (LogRecord) -> Void

@@ -28,7 +28,8 @@ package struct MemberSalvage: Sendable {
 
     /// Recovers the tree without changing any file.
     ///
-    /// - Returns: the tree, without sessions: their clients may have seen what is lost.
+    /// - Returns: the tree with all sessions closed, because their clients may have seen the lost
+    ///   transactions.
     /// - Throws: `corrupt` or `missing` if no snapshot is readable, and the logs do not start from
     ///   an empty tree.
     package mutating func recover<Files: FileSystem & ~Copyable>(
@@ -58,7 +59,8 @@ package struct MemberSalvage: Sendable {
             summary: try LineageFile.load(last: .zero, in: files))
         var sources = [own]
         if entries.contains(where: { Replacement.markers.contains($0.name) }) {
-            // A snapshot from a leader has not been renamed into place yet. No log here follows it.
+            // A leader's snapshot may still have its temporary name. None of the logs here
+            // continues that snapshot, so it is a source without logs.
             let received = entries.compactMap { SnapshotFile(unfinished: $0) }
             sources += received.map { Source(snapshots: [$0], logs: [], summary: nil) }
         }
@@ -73,8 +75,8 @@ package struct MemberSalvage: Sendable {
                 }
                 let snapshots = entries.filter(isOfSet).compactMap { SnapshotFile(replaced: $0) }
                 let logs = logEntries.filter(isOfSet).compactMap { LogFile(replaced: $0) }
-                // Logs are renamed first, so a set without snapshots may be incomplete: the rest is
-                // still among the live files.
+                // Logs are set aside before snapshots, so a set without snapshots may be
+                // incomplete: its remaining files are still among the live files.
                 let isPartial = snapshots.isEmpty
                 return Source(
                     snapshots: isPartial ? own.snapshots : snapshots.sorted { $0.zxid < $1.zxid },
@@ -116,7 +118,7 @@ package struct MemberSalvage: Sendable {
         }
     }
 
-    /// The digest of a log's first transaction shows which tree it was applied to.
+    /// Whether the log starts from an empty tree, according to its first transaction's digest.
     private func beginsWithEmptyTree<Files: FileSystem & ~Copyable>(
         _ log: LogFile, _ files: borrowing Files
     ) throws(StorageError) -> Bool {

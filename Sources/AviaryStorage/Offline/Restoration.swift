@@ -39,8 +39,8 @@ package struct Restoration: Sendable {
 
     /// The tree to be written.
     ///
-    /// - Throws: `missing` if the target is outside what the files hold, naming the range that they
-    ///   cover.
+    /// - Throws: `missing` if the files cannot restore the target. The message names the zxid
+    ///   ranges that they can restore.
     package mutating func prepare<Files: FileSystem & ~Copyable>(
         snapshots files: borrowing Files, logs logFiles: borrowing Files
     ) throws(StorageError) -> DataTree {
@@ -98,8 +98,9 @@ package struct Restoration: Sendable {
             return epochs
         }
         try EpochFiles.save(accepted: epoch, current: epoch, in: &target)
-        // Start a new history, so that members with the old history neither follow nor lead this
-        // member. The same tree gets the same nonce on every member.
+        // Start a new history, so that members with the old history can neither follow nor lead
+        // this member. The nonce is derived from the digest, so all members that restore the same
+        // tree get the same nonce.
         var summary = LogSummary(last: snapshot.zxid, committed: snapshot.zxid)
         let nonce = Lineage.Epoch.nonce(snapshot.digest)
         summary.lineage.append(Lineage.Epoch(number: epoch, nonce: nonce, base: .zero))
@@ -221,7 +222,8 @@ package struct Coverage: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The gap-free ranges of the logs, each starting at the zxid that a snapshot must reach.
+    /// The gap-free zxid ranges of the logs. A range's lower bound is the oldest snapshot zxid on
+    /// which its transactions can be replayed.
     private static func runs<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files
     ) throws(StorageError) -> [ClosedRange<Zxid>] {

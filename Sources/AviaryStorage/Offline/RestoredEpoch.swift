@@ -10,10 +10,12 @@ package enum RestoredEpoch {
     /// The highest epoch allowed, which leaves half of the range for future elections.
     private static let highest = Int64(Int32.max / 2)
 
-    /// - Parameters: - named: an epoch that the operator chose, so that all members get the same
-    ///   epoch; nil derives it from the clock. - known: the latest epoch found in the files. -
-    ///   milliseconds: the current time, since 1970.
-    /// - Throws: `failed` if clients may have seen the epoch that was named.
+    /// - Parameters:
+    ///   - named: an epoch that the operator chose, so that all members get the same epoch; nil
+    ///     derives the epoch from the clock.
+    ///   - known: the latest epoch found in the files.
+    ///   - milliseconds: the current time, since 1970.
+    /// - Throws: `failed` if clients may already have seen the epoch `named`.
     package static func choose(
         named: Int64?, after known: Int64, atMilliseconds milliseconds: Int64
     ) throws(StorageError) -> Int64 {

@@ -1,8 +1,8 @@
 package import AviaryWire
 
-/// A marker file stating that a directory holds everything up to a transaction. It distinguishes
-/// the directory from a `dataDir` whose log is elsewhere, and a truncated backup from a log that
-/// ends in an unacknowledged write.
+/// A marker file stating that a directory holds all data up to a transaction. Without it, a backup
+/// would look like a `dataDir` whose log is elsewhere, and a truncated backup would look like a log
+/// that ends in an unacknowledged write.
 ///
 /// Tools write the mark into a directory that they produce. A server removes the mark at startup,
 /// because the server may log to another directory.

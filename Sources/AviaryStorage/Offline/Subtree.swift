@@ -81,7 +81,7 @@ package struct Subtree: Hashable, Sendable {
         of place: Path, to tree: inout DataTree, _ zxid: Zxid, _ time: Int64
     ) {
         guard let parent = place.parent, parent != .root else {
-            // The old root has moved.
+            // If the source's root is being moved to the new path, the tree needs a new root.
             if tree.nodeCount == 0 {
                 tree.load(path: [], data: [], acl: ACL.openToAll, stat: StatPersisted())
             }

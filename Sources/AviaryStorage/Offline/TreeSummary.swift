@@ -1,7 +1,7 @@
 package import AviaryCore
 package import AviaryWire
 
-/// How much a tree, or a part of it, holds.
+/// The node counts and the data size of a tree or subtree.
 package struct TreeSummary: Hashable, Sendable {
     package private(set) var nodes = 0
     package private(set) var dataBytes = 0
@@ -31,7 +31,7 @@ package struct TreeSummary: Hashable, Sendable {
     }
 }
 
-/// The largest nodes and subtrees of a tree, the largest first; equal ones by path.
+/// The largest nodes and subtrees of a tree, largest first; ties are ordered by path.
 package struct LargestNodes: Hashable, Sendable {
     package struct Item: Hashable, Sendable {
         package let path: Path
@@ -52,8 +52,9 @@ package struct LargestNodes: Hashable, Sendable {
         var nodes = 1
     }
 
-    /// - Parameters: - limit: how many nodes and how many subtrees to keep. - top: limits the
-    ///   search to this subtree.
+    /// - Parameters:
+    ///   - limit: how many nodes and how many subtrees to keep.
+    ///   - top: limits the search to this subtree.
     package init(_ limit: Int, of snapshot: TreeSnapshot, below top: Path = .root) {
         self.limit = limit
         var open: [Open] = []

@@ -23,8 +23,8 @@ package struct LogRepair: Hashable, Sendable {
 
     /// The error that fails startup if other logs follow this one; nil if that is acceptable.
     ///
-    /// An earlier log may end in a torn entry, which was never acknowledged by the server that
-    /// restarted after the crash. But it may not be entirely empty.
+    /// An earlier log may end in a torn entry: the server crashed before acknowledging that entry,
+    /// and began a new log after its restart. An earlier log must not be entirely empty, though.
     func refusal(in directory: String) -> StorageError? {
         let what: String
         switch action {
@@ -49,7 +49,7 @@ private struct LogEnd {
 }
 
 extension Recovery {
-    /// Applies what the logs have after the snapshot.
+    /// Applies the logged transactions that follow the snapshot.
     ///
     /// Source: FileTxnLog.getLogFiles and FileTxnSnapLog.fastForwardFromEdits, ZooKeeper 3.9.5.
     mutating func replay<Files: FileSystem & ~Copyable>(
@@ -67,8 +67,8 @@ extension Recovery {
 
     /// The last non-empty log holds the last write; empty logs after it are removed.
     ///
-    /// A member may have created a log for an epoch in which it ended up with no transaction, and
-    /// then continued the earlier history in a log with a lower zxid.
+    /// Such empty logs occur when a member creates a log for a new epoch, logs no transaction in
+    /// it, and then continues the earlier history in a log with a lower zxid.
     private mutating func repairs(
         of ends: [LogEnd], in directory: String
     ) throws(StorageError) -> [LogRepair] {
@@ -105,11 +105,11 @@ extension Recovery {
         }
     }
 
-    /// Keeps an entry for the history.
+    /// Adds an entry to the in-memory tail of the log, which becomes `history`.
     ///
-    /// Entries up to the snapshot's zxid are kept only if they are from the snapshot's epoch, since
-    /// one leader ordered them all. Entries of an earlier epoch may never have been committed if
-    /// the snapshot came from another server.
+    /// Entries up to the snapshot's zxid are kept only if they are from the snapshot's epoch,
+    /// because the same leader ordered them and the snapshot. If the snapshot came from another
+    /// server, this log's entries of an earlier epoch may never have been committed.
     private mutating func remember(_ zxid: Zxid, _ reader: LogReader) {
         if let last = recent.last, zxid <= last { return }
         if let start, zxid <= start.zxid && zxid.epoch != start.zxid.epoch { return }
@@ -145,8 +145,8 @@ extension Recovery {
         settings.summary?.lineage.end(before: epoch) ?? .zero
     }
 
-    /// Throws if the logs end before the recorded commit point. Without that record, a lost tail
-    /// would look like an unacknowledged write.
+    /// Throws if the logs end before the commit point in the lineage file. Without this check,
+    /// losing the end of a log would look like an unacknowledged write.
     func checkCommitted<Files: FileSystem & ~Copyable>(
         _ last: Zxid, _ files: borrowing Files
     ) throws(StorageError) {

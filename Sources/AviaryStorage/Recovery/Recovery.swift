@@ -17,13 +17,14 @@ package struct Recovery: Sendable {
         /// How many of the log's last entries are kept in `history`.
         package var historyLimit = 0
         package var historyByteLimit = Int.max
-        /// Keeps ephemeral nodes whose session is not open. Set for an ensemble member, whose tree
-        /// only committed transactions may change.
+        /// Keeps ephemeral nodes whose session is not open. Set for an ensemble member, because
+        /// only committed transactions may change a member's tree.
         package var keepsOrphans = false
         /// An empty database is expected: `db.autocreate` is true, or `Recovery.initializeFile`
         /// exists. Otherwise the data may have been lost.
         package var trustsEmptyDatabase = true
-        /// The member's recorded history. The logs must contain all of its committed part.
+        /// The history recorded in the member's lineage file. The logs must contain every
+        /// transaction that it records as committed.
         package var summary: LogSummary?
         /// Recovery fails once the tree takes about this much memory.
         package var maximumTreeBytes = Int.max
@@ -45,15 +46,15 @@ package struct Recovery: Sendable {
     package private(set) var logTime: Int64 = 0
     /// Whether there was no snapshot, so that one must be written before anything is logged.
     package private(set) var isNew = false
-    /// The database is unexpectedly empty. The member uses zxid -1, so that its vote carries no
-    /// weight until it has followed a leader. No snapshot must be written.
+    /// The database is unexpectedly empty. The member uses zxid -1, so that its vote does not count
+    /// until it has followed a leader. The caller must not write a snapshot.
     ///
     /// Source: FileTxnSnapLog.restore, ZooKeeper 3.9.5.
     package private(set) var isUninitialized = false
     /// The gap-free tail of the log, up to the tree's last transaction.
     package private(set) var history: [LoggedEntry] = []
-    /// The lowest zxid to which the history can be truncated: the base snapshot may contain
-    /// everything up to it.
+    /// The lowest zxid to which the history can be truncated, because the loaded snapshot may
+    /// contain transactions up to this zxid.
     package private(set) var floor = Zxid.zero
     /// The snapshot that the tree was loaded from; nil if there was no snapshot.
     package internal(set) var start: Start?
@@ -66,11 +67,12 @@ package struct Recovery: Sendable {
     /// The newest snapshot, if it was skipped.
     var missed: (zxid: Zxid, reason: StorageError)?
 
-    /// Where ZooKeeper keeps its files below `dataDir` and `dataLogDir`.
+    /// The subdirectory of `dataDir` and `dataLogDir` that holds ZooKeeper's files.
     package static let versionDirectory = "version-2"
 
-    /// In the parent of the log directory: an operator's confirmation that an empty database is
-    /// intended. The caller that starts a server removes it once the database exists.
+    /// The name of the file with which an operator confirms that an empty database is intended. The
+    /// file is in `dataLogDir`, and the code that starts a server removes it once the database
+    /// exists.
     package static let initializeFile = "initialize"
 
     package init(_ settings: Settings) {
@@ -78,7 +80,7 @@ package struct Recovery: Sendable {
         recent = RecentEntries(limit: settings.historyLimit, byteLimit: settings.historyByteLimit)
     }
 
-    /// Modifies files only after all of them have been read, and then truncates unfinished writes.
+    /// Recovers the tree, and truncates unfinished writes once all files have been read.
     ///
     /// - Returns: the tree with everything that was acknowledged.
     package mutating func recover<Files: FileSystem & ~Copyable>(
@@ -156,8 +158,8 @@ package struct Recovery: Sendable {
         isNew = candidates.isEmpty && !isUninitialized
         floor = start?.reach ?? tree.lastProcessedZxid
         if recent.last == tree.lastProcessedZxid { history = recent.all }
-        // A standalone server ignores epochs, and its log may be ahead of the epoch files that an
-        // ensemble left.
+        // Only an ensemble member's epoch files are checked. A standalone server ignores epochs,
+        // and its log may be ahead of epoch files left over from an ensemble.
         if settings.limit == nil && settings.keepsOrphans {
             _ = try EpochFiles.load(last: tree.lastProcessedZxid, in: files)
         }
@@ -248,8 +250,8 @@ extension Recovery {
         /// The latest transaction that the loaded tree may contain.
         ///
         /// Apache's server records a digest after applying a transaction (DataTree.processTxn,
-        /// 3.8), so the snapshot may contain part of the next transaction. No stat reveals what
-        /// that transaction deleted.
+        /// 3.8), so the snapshot may contain part of the next transaction. If that transaction
+        /// deleted nodes, no node's stat reveals it.
         func reach(of tree: borrowing DataTree) -> Zxid {
             let named = max(reach, tree.snapshot.newestVisibleZxid)
             if digestZxid == zxid && digest != tree.digest { return max(named, zxid.next) }

@@ -2,10 +2,10 @@ import AviaryWire
 
 /// Logs and snapshots that were set aside when a leader's history replaced them.
 ///
-/// The files stay for a while, under names that no server mistakes for a log or a snapshot, such as
-/// `replaced.3.log.1a`: if it is the leader that has lost data, this may be the last copy. The
+/// The files are kept for a while, under names that no server mistakes for a log or a snapshot,
+/// such as `replaced.3.log.1a`, because they may be the last copy if the leader has lost data. The
 /// number identifies the replacement. The second purge after a replacement removes its files, and
-/// there are never more than `maximumCount` replacements.
+/// the files of at most `maximumCount` replacements are kept.
 package struct ReplacedFiles: Hashable, Sendable {
     /// A shell glob that matches all of these files.
     package let pattern: String
@@ -40,7 +40,8 @@ package struct ReplacedFiles: Hashable, Sendable {
 
     static func name(_ file: String, _ number: Int) -> String { "\(prefix)\(number).\(file)" }
 
-    /// The number in a name, and the name before it was replaced; nil if it is not such a name.
+    /// Splits a replaced file's name into the replacement number and the original name; nil for any
+    /// other name.
     static func parse(_ name: String) -> (number: Int, original: String)? {
         guard name.hasPrefix(prefix) else { return nil }
         let parts = name.dropFirst(prefix.count).split(separator: ".", maxSplits: 1)
@@ -62,10 +63,11 @@ package struct ReplacedFiles: Hashable, Sendable {
     }
 }
 
-// MARK: - How long they are kept
+// MARK: - Retention
 
 extension ReplacedFiles {
-    /// The name of an empty file that the first purge leaves.
+    /// The name of the empty marker file that the first purge creates, so that the second purge
+    /// removes the replaced files.
     private static let mark = "purged"
 
     /// The replacement numbers in one directory, ascending.

@@ -7,14 +7,14 @@ import AviaryWire
 /// entry of an old log may ever be replayed on the new snapshot, and an older snapshot and later
 /// logs must not look like one history (ZOOKEEPER-3642; docs/conformance/pitfalls.md, H.3).
 ///
-/// Apache's server does not know the marker, and may be started on the directory at any point. If
-/// the snapshot is newer than everything else, it is renamed first, and Apache loads it. Otherwise
-/// the marker has a name that makes Apache's startup fail.
+/// Apache's server does not recognize the marker, and may be started on the directory at any point.
+/// If the snapshot is newer than all other data, it is renamed into place first, and Apache's
+/// server loads it. Otherwise the marker gets a name that makes Apache's startup fail.
 struct Replacement {
     private static let marker = "replacement"
-    /// Apache sees this as a corrupt last log (FileTxnLog.FileTxnIterator, ZooKeeper 3.9.5), or as
-    /// a log in the wrong directory. Aviary does not treat it as a log, because of the suffix after
-    /// the zxid.
+    /// The marker name that stops Apache's server, which sees the file as a corrupt last log
+    /// (FileTxnLog.FileTxnIterator, ZooKeeper 3.9.5), or as a log in the wrong directory. Aviary
+    /// does not treat the file as a log, because of the suffix after the zxid.
     private static let barrier = "log.7fffffffffffffff.replacement"
     static let markers = [marker, barrier]
     static let unfinishedName = FileNames.unfinished(marker)
@@ -103,7 +103,7 @@ struct Replacement {
                     + "it is not there; \(StorageError.remedy(joiningWithout: files.directory))",
                 file: name)
         }
-        // Logs created since then have higher zxids.
+        // Logs created after the snapshot was installed have higher zxids, and are kept.
         try replace(upTo: snapshot.zxid, except: snapshot.name, &files, logs: &logFiles)
         try files.remove(name)
         try files.syncDirectory()

@@ -10,7 +10,8 @@ struct SnapshotBody: Sendable {
     private let sessions: [(id: SessionID, timeoutMilliseconds: Int32)]
     private let lists: [(key: Int64, list: [ACL])]
     private var cursor: TreeSnapshot.Cursor
-    /// The next record before the nodes: each of the two tables is preceded by its count.
+    /// The index of the next record in the session and ACL tables, which precede the nodes. Each
+    /// table's count is a record too.
     private var next = 0
     private var isEnded = false
 

@@ -2,8 +2,9 @@ package import AviaryCore
 import AviaryWire
 package import NIOCore
 
-/// The bytes of a snapshot file, in pieces: the three parts that 3.9 writes, tree, digest and last zxid, each
-/// sealed with the checksum of everything before it.
+/// Produces the bytes of a snapshot file in chunks. As in ZooKeeper 3.9, the file has three
+/// sections: tree, digest and last zxid. Each ends with a seal, the checksum of everything before
+/// it.
 ///
 /// Source: FileSnap.serialize and SerializeUtils, ZooKeeper 3.9.5.
 package struct SnapshotContent: Sendable {

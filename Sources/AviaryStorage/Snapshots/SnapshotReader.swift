@@ -97,7 +97,7 @@ struct SnapshotReader: Sendable {
         return trailer
     }
 
-    /// Reads nodes in place, until the last one or an error of `body`.
+    /// Reads nodes directly from the window, until the last node or until `body` returns an error.
     ///
     /// - Throws: at the first node that is corrupt, or does not end in the window.
     private mutating func walkWindow(
@@ -200,7 +200,7 @@ struct SnapshotReader: Sendable {
         }
     }
 
-    /// Brings the checksum up to what has been read.
+    /// Adds the bytes read since the last call to the checksum.
     private mutating func sum() {
         window.add(summed..<offset, to: &checksum)
         summed = offset

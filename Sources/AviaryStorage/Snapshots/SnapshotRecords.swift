@@ -26,7 +26,7 @@ struct SnapshotNode {
     let aclKey: Int64
     let stat: StatPersisted
 
-    /// Nil for the path `/`, which ends the nodes.
+    /// Returns nil for the path `/`, which marks the end of the nodes.
     init?(from reader: inout JuteReader) throws(WireError) {
         let path = try reader.readPresentRange()
         if reader.span(path).isRoot { return nil }

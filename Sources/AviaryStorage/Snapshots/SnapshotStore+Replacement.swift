@@ -2,14 +2,15 @@ package import AviaryCore
 import AviaryWire
 
 extension SnapshotStore where Files: ~Copyable {
-    /// Sets aside every snapshot that may contain later transactions, judging by its name, digest,
-    /// last zxid and node stats.
+    /// Sets aside every snapshot that may contain transactions after `zxid`, judging by its name,
+    /// digest, last zxid and node stats.
     ///
     /// Any pending snapshot of a later tree must be cancelled. Source: none; ZooKeeper 3.9.5 keeps
     /// them (docs/conformance/pitfalls.md, H.1).
     ///
     /// - Parameter number: the number for `ReplacedFiles`.
-    /// - Throws: `missing`, with nothing changed, if what is left does not lead to the transaction.
+    /// - Throws: `missing`, with nothing changed, if the tree at `zxid` cannot be recovered from
+    ///   the remaining snapshots and the logs.
     mutating func replaceAll(after zxid: Zxid, _ number: Int) throws(StorageError) {
         var start: Zxid?
         var later: [SnapshotFile] = []
@@ -33,8 +34,8 @@ extension SnapshotStore where Files: ~Copyable {
         whole.removeAll { later.contains($0) }
     }
 
-    /// The last transaction that a snapshot may hold; nil if it is corrupt. After an I/O error it
-    /// may hold anything.
+    /// The last transaction that a snapshot may hold; nil if the snapshot is corrupt. After an I/O
+    /// error the contents are unknown, so the result is the highest possible zxid.
     private func reach(of snapshot: SnapshotFile) throws(StorageError) -> Zxid? {
         do throws(StorageError) {
             guard try SnapshotCheck.looksWhole(snapshot, files) else { return nil }
@@ -48,12 +49,13 @@ extension SnapshotStore where Files: ~Copyable {
     /// Replaces all snapshots and logs with a leader's snapshot; see `Replacement`.
     ///
     /// - Parameter last: the end of the log.
-    /// - Returns: the files that were set aside; nil if there were none, or only an earlier
-    ///   snapshot from a leader.
+    /// - Returns: the files that were set aside; nil if there were none, or if they held only an
+    ///   earlier snapshot from a leader, which is deleted.
     mutating func install(
         _ snapshot: TreeSnapshot, after last: Zxid, didWrite: (Int) -> Void
     ) throws(StorageError) -> ReplacedFiles? {
-        // A marker left by an earlier attempt must not end up naming a half-written snapshot.
+        // Complete any interrupted attempt first. Otherwise its marker could refer to the new
+        // snapshot while that is only half written.
         try Replacement(orderedIn: files)?.complete(&files, logs: &logFiles)
         let number = last == received ? nil : try ReplacedFiles.next(files, logs: logFiles)
         if number != nil {

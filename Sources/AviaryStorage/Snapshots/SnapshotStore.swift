@@ -7,8 +7,9 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
     var logFiles: Files
     /// Snapshots that were written here or that a purge found intact; they are not read again.
     var whole: [SnapshotFile] = []
-    /// The zxid of the last snapshot received from a leader since startup. Initially zero: an empty
-    /// tree is not worth keeping either.
+    /// The zxid of the last snapshot received from a leader since startup. If the log still ends
+    /// there, the next replacement deletes the old files instead of setting them aside. Initially
+    /// zero, because an empty tree is not worth keeping either.
     var received = Zxid.zero
     let compression: SnapshotCompression
 
@@ -42,8 +43,9 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
         try files.syncDirectory()
     }
 
-    /// Removes what recovery does not need: all but the newest valid snapshots, the logs that end
-    /// before the oldest of them, and files that were replaced before the last purge.
+    /// Removes the files that recovery does not need: all but the newest `count` valid snapshots,
+    /// the logs that end before the oldest kept snapshot, and files that were replaced before the
+    /// last purge.
     ///
     /// Source: PurgeTxnLog, ZooKeeper 3.9.5. Deviation: a snapshot counts as valid only if its
     /// checksum is right.

@@ -28,9 +28,10 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
         case whole
     }
 
-    /// - Parameters: - hashSeed: random, so that paths cannot be chosen to collide. -
-    ///   maximumLength: the maximum size of one string or buffer, in bytes: `jute.maxbuffer` and
-    ///   its extra size. No record may be longer than a path and data of this length.
+    /// - Parameters:
+    ///   - hashSeed: random, so that paths cannot be chosen to collide.
+    ///   - maximumLength: the maximum size of one string or buffer, in bytes: `jute.maxbuffer` plus
+    ///     its extra size. No record may be longer than a path and data of this length.
     package init(
         hashSeed: UInt64, extendedTypes: Bool,
         maximumLength: Int = QuorumPacketDecoder.defaultMaximumLength
@@ -87,7 +88,7 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
     /// The maximum record size: a path, data, and a node's fixed fields.
     private var recordLimit: Int { 2 * maximumLength + 128 }
 
-    /// - Returns: how many bytes the record took.
+    /// - Returns: the number of bytes consumed.
     private mutating func takeRecord(_ bytes: RawSpan) throws(WireError) -> Int {
         var reader = JuteReader(bytes)
         switch stage {
@@ -142,7 +143,7 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
 
     private static let slash = UInt8(ascii: "/")
 
-    /// Throws unless the record may just be incomplete.
+    /// Throws unless the decoding error may only mean that the rest of the record has not arrived.
     private func checkThatMoreHelps(
         after error: WireError, _ readableByteCount: Int
     ) throws(StorageError) {

@@ -3,7 +3,8 @@ package import NIOCore
 
 /// The constants of the stream that follows a leader's SNAP.
 enum SnapshotStreamFormat {
-    /// The stream has no checksum, so only this distinguishes a complete one from a truncated one.
+    /// The string that ends the stream. There is no checksum, so only the signature distinguishes a
+    /// complete stream from a truncated one.
     static let signature = Array("BenWasHere".utf8)
 }
 

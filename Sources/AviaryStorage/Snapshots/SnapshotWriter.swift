@@ -20,7 +20,7 @@ enum SnapshotFormat {
 /// Writes a tree to a file, in pieces.
 struct SnapshotWriter<Files: FileSystem & ~Copyable>: ~Copyable {
     private let file: String
-    /// See `SnapshotContent`.
+    /// Whether the tree was received from a leader, in which case no digest is written.
     private let isReceived: Bool
     private var compressor: SnapshotCompressor?
     /// The number of bytes written so far.
@@ -32,8 +32,9 @@ struct SnapshotWriter<Files: FileSystem & ~Copyable>: ~Copyable {
     /// otherwise wait for the snapshot's block allocation.
     private static var reserveByteCount: Int { 8 << 20 }
     private var reserved = 0
-    /// The bytes of a received snapshot that are synced at a time. The log waits for the whole
-    /// snapshot anyway, so this only has to keep the progress reports regular.
+    /// The number of bytes synced at a time for a snapshot received from a leader. Nothing is
+    /// logged until that snapshot is complete, so the syncs serve only to keep progress reports
+    /// regular.
     private static var receivedSyncByteCount: Int { 4 << 20 }
     private var synced = 0
 

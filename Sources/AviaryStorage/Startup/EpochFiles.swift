@@ -16,22 +16,23 @@ package struct Epochs: Hashable, Sendable {
 /// The files with a member's current and accepted epochs. Each holds only a decimal number.
 ///
 /// A member saves an epoch as accepted first. Later it appends and syncs the epoch's first entries,
-/// and only then saves the epoch as current, so the log can be ahead of `currentEpoch`. A log with
-/// an entry of an epoch has the whole history before that epoch, so that epoch then counts as
-/// current. `acceptedEpoch` is never behind the log, unless the files and the log come from
-/// different servers or times.
+/// and only then saves the epoch as current, so the log can be ahead of `currentEpoch`. If the log
+/// has an entry of an epoch, it also has the whole history before that epoch, so the entry's epoch
+/// counts as current. `acceptedEpoch` is never behind the log, unless the files and the log come
+/// from different servers or times.
 ///
-/// Apache's server starts on such a directory only if `currentEpoch.tmp` names the epoch to enter,
-/// which is why `announce` writes it. Source: QuorumPeer.loadDataBase, ZooKeeper 3.9.5.
+/// If the log is ahead of `currentEpoch`, Apache's server starts only if `currentEpoch.tmp` names
+/// the new epoch, so `announce` writes that file. Source: QuorumPeer.loadDataBase, ZooKeeper 3.9.5.
 package enum EpochFiles {
     private static let current = "currentEpoch"
     static let accepted = "acceptedEpoch"
-    /// The file that holds the log's epoch while that is later than the current epoch.
+    /// The file that holds the log's epoch while the log is ahead of `currentEpoch`.
     private static let announced = "currentEpoch.tmp"
     /// A marker file that distinguishes a member's directory, which must have epoch files, from a
     /// standalone server's.
     package static let member = "member"
-    /// `currentEpoch` comes first here, although it is raised after `acceptedEpoch`.
+    /// The epoch files, in the order in which a copy must read them: `currentEpoch` first, because
+    /// it is raised after `acceptedEpoch`.
     package static let names = [current, accepted]
 
     /// Enough bytes for any epoch number.
@@ -48,8 +49,8 @@ package enum EpochFiles {
 
     // MARK: Loading
 
-    /// The epochs of a member whose log ends with a zxid. The caller must save them, which
-    /// recreates missing files.
+    /// Loads the epochs of a member whose log ends at `last`. The caller must save the result,
+    /// which recreates missing files.
     ///
     /// Source: QuorumPeer.loadDataBase, ZooKeeper 3.9.5. Deviation: files that say -1, which Apache
     /// writes for an empty database that it does not trust, count as missing as long as the
@@ -112,7 +113,7 @@ package enum EpochFiles {
             file: name)
     }
 
-    /// The current epoch of a member whose log is ahead of the file.
+    /// The current epoch of a member whose log is ahead of `currentEpoch`.
     private static func raised<Files: FileSystem & ~Copyable>(
         _ current: Int64, to last: Zxid, accepted: Int64?, in files: borrowing Files
     ) throws(StorageError) -> Int64 {
@@ -132,8 +133,8 @@ package enum EpochFiles {
         return (epoch...accepted).contains(announced) ? announced : epoch
     }
 
-    /// As `epoch`, but a file without a number fails the startup: a corrupt epoch must not be
-    /// treated as absent.
+    /// Like `epoch`, but throws if the file holds no number: a corrupt epoch must not be treated as
+    /// absent.
     private static func number<Files: FileSystem & ~Copyable>(
         _ name: String, in files: borrowing Files
     ) throws(StorageError) -> Int64? {
@@ -172,13 +173,14 @@ package enum EpochFiles {
 
     /// Records that the log is about to enter an epoch. Call this once all earlier data is durable,
     /// and before the epoch's first entry is logged or a snapshot from the epoch is renamed into
-    /// place. The log is then ahead until the epoch is saved as current.
+    /// place. The log is then ahead of `currentEpoch` until the epoch is saved there.
     static func announce<Files: FileSystem & ~Copyable>(
         _ epoch: Int64, after last: Zxid, in files: inout Files
     ) throws(StorageError) {
         guard let current = try Self.epoch(current, in: files), current < epoch else { return }
-        // If the log is already ahead of `currentEpoch`, save the log's epoch first, so that the
-        // log is not assumed to have the new epoch's history.
+        // If the log is already ahead of `currentEpoch`, save the log's epoch first. Otherwise a
+        // restart would take the announced epoch as current, although the log does not have that
+        // epoch's history yet.
         try raise([Self.current: Int64(last.epoch)], in: &files)
         try files.replace(announced, with: "\(epoch)")
     }
@@ -195,7 +197,7 @@ package enum EpochFiles {
         if !isSynced { try files.syncDirectory() }
     }
 
-    /// Overwrites both files, whatever they hold, for a member that begins again without data.
+    /// Overwrites both files unconditionally, for a member that starts over without data.
     static func reset<Files: FileSystem & ~Copyable>(
         accepted: Int64, in files: inout Files
     ) throws(StorageError) {

@@ -1,8 +1,9 @@
 import AviaryWire
 import Zab
 
-/// The members that a server knew when its data was set aside or restored. The file lies beside
-/// `myid`, in the format of `membership`. Even an empty file shows that the server had data.
+/// The member list that a server had when its data was set aside or restored. The file is next to
+/// `myid`, and has the format of the `membership` file. Even an empty file shows that the server
+/// once had data.
 package struct FormerMembers: Sendable {
     package static let name = "former-members"
 
@@ -20,7 +21,7 @@ package struct FormerMembers: Sendable {
 
     /// The member list to use instead of an outdated `zoo.cfg` of the same ensemble; nil if
     /// `zoo.cfg` is current, or belongs to another ensemble. The list has no version, as if an
-    /// operator had written it, so any running ensemble's list overrides it.
+    /// operator had written it, so the list of any running ensemble overrides it.
     package func replacing(_ listed: StoredMembership, discarding discarded: String?)
         -> StoredMembership?
     {

@@ -1,7 +1,7 @@
 package import AviaryWire
 
-/// Where a member keeps its history id: one line with the id, the epoch that generated it, and a
-/// checksum.
+/// The file that stores a member's history id: one line with the id, the epoch in which the id was
+/// generated, and a checksum.
 package enum HistoryFile {
     package static let name = "history"
     private static let maximumByteCount = 128

@@ -16,7 +16,7 @@ package import AviaryWire
 /// covers the epochs; earlier releases wrote no checksum.
 package enum LineageFile {
     package static let name = "lineage"
-    /// Far more than `Lineage.maximumCount` lines need.
+    /// The size limit, far above the size of a file with `Lineage.maximumCount` epochs.
     private static let maximumByteCount = 16_384
 
     /// Loads the stored summary; nil if the file is missing or malformed. The history is then
@@ -33,7 +33,8 @@ package enum LineageFile {
         guard let first = lines.first, first.count == 3, first[0] == "committed",
             let one = number(first[1]), let other = number(first[2])
         else { return nil }
-        // Torn writes can leave a zxid that never existed, in both places.
+        // A torn write can corrupt either copy or both, so if the copies differ, at most their
+        // common epoch is trusted.
         let sharedEpoch = one >> 32 == other >> 32 ? one >> 32 : 0
         let committed = one == other ? one : sharedEpoch << 32
         var summary = LogSummary(last: last, committed: Zxid(Int64(bitPattern: committed)))
@@ -69,14 +70,14 @@ package enum LineageFile {
         _ summary: LogSummary, named name: String = name, in files: inout Files
     ) throws(StorageError) {
         let epochs = text(of: summary.lineage)
-        // `note` keeps the old file open.
+        // Close the old file, which `note` may have left open.
         try files.close(name)
         try files.replace(
             name, with: line(summary.committed) + "checksum \(checksum(of: epochs))\n" + epochs)
     }
 
-    /// Overwrites the commit point in the existing file, without a sync. Only a crash of the
-    /// machine can lose it.
+    /// Overwrites the commit point in the existing file, without a sync. The update survives a
+    /// crash of the process, but may be lost in a crash of the machine.
     package static func note<Files: FileSystem & ~Copyable>(
         committed: Zxid, in files: inout Files
     ) throws(StorageError) {

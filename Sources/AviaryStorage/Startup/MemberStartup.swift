@@ -15,7 +15,7 @@ package struct MemberStartup: Sendable {
         package var recovery: Recovery.Settings
         /// The members in the configuration files.
         package var listed: StoredMembership
-        /// The member list that `data set-aside` or `restore` left beside `myid`, if any.
+        /// The member list that `data set-aside` or `restore` saved next to `myid`, if any.
         package var former: FormerMembers?
         /// `reconfigEnabled`.
         package var mayReconfigure = false
@@ -44,7 +44,8 @@ package struct MemberStartup: Sendable {
     package private(set) var repair: Repair?
     /// Messages for the operator, in addition to `recovery.notes`.
     package private(set) var notes: [String] = []
-    /// Whether this member has diverged from its ensemble on its own, and so starts a new history.
+    /// Whether this member's data has diverged from its ensemble while it ran alone, so that it
+    /// must start a new history.
     private var beginsHistory = false
 
     package init(_ settings: Settings) {
@@ -131,7 +132,7 @@ package struct MemberStartup: Sendable {
         recovered.summary?.last = last
         recovered.proposals = recovery.history.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
         let isEmpty = last <= .zero && epochs.current == 0 && !settings.isMeantToBeEmpty
-        // Without its lineage, a member cannot tell whether its log has lost its end.
+        // Without its lineage file, a member cannot detect that the end of its log was lost.
         let lacksLineage = hasPeers && recovered.summary == nil && recovered.history != nil
         if lacksLineage {
             notes.append("the file lineage is missing or corrupt, so this member is recovering")
@@ -194,7 +195,8 @@ package struct MemberStartup: Sendable {
         return tree
     }
 
-    /// A member can start without these files, but their corruption points to a bad disk or a manual edit.
+    /// Reports a corrupt history or membership file. A member can start without them, but the
+    /// corruption suggests a bad disk or a manual edit.
     private mutating func noteCorruptFiles<Files: FileSystem & ~Copyable>(
         _ stored: StoredMembership?, in files: borrowing Files
     ) throws(StorageError) {
@@ -214,7 +216,7 @@ package struct MemberStartup: Sendable {
     {
         let text = tree.find(ReservedPath.config).flatMap { tree.data(of: $0) } ?? []
         var logged = try? EnsembleConfiguration(received: ByteString(text))
-        // A restored tree remembers the members of the ensemble that it was taken from.
+        // A restored tree still lists the members of its source ensemble, so ignore that list.
         if let first = recovered.summary?.lineage.epochs.first, first.base == .zero,
             Int64(logged?.version.epoch ?? 0) < first.number
         {
@@ -233,8 +235,8 @@ package struct MemberStartup: Sendable {
             discarding: settings.discardedMembership, notes: &notes)
     }
 
-    /// The former members, which replace `zoo.cfg` until an ensemble supplies another list. They
-    /// are not used if they would let a member without data serve alone.
+    /// The former member list, which is used instead of `zoo.cfg` until an ensemble supplies a
+    /// newer list. Nil if using it would let a member without data form a quorum alone.
     private func formerMembers(_ stored: StoredMembership?, hasData: Bool) -> StoredMembership? {
         guard settings.mayReconfigure,
             let former = settings.former?.replacing(
@@ -242,12 +244,13 @@ package struct MemberStartup: Sendable {
             stored?.committed.hasSameVotes(as: former.committed) ?? true,
             hasData || !former.committed.verifier.isQuorum([settings.server])
         else { return nil }
-        // Restored data keeps the version, so that the list overrules an old `zoo.cfg` on members that join it too.
+        // With restored data the list keeps its version, so that it also overrides an outdated
+        // `zoo.cfg` on members that join this one.
         return hasData && stored == nil ? settings.former?.members : former
     }
 
-    /// Whatever clears a condition is written or removed last, so that a restart after a crash
-    /// detects the condition again.
+    /// Persists the startup state. The change that clears a condition is made last, so that a
+    /// restart after a crash detects the same condition again.
     private func store<Files: FileSystem & ~Copyable>(in files: inout Files) throws(StorageError) {
         if recovered.condition.isRecovering { try RecoveringFile.write(in: &files) }
         try EpochFiles.save(
@@ -262,7 +265,8 @@ package struct MemberStartup: Sendable {
 }
 
 extension DataTree {
-    /// Whether no node has ever been created or changed: the digest covers the root's versions.
+    /// Whether no node has ever been created or changed. The digest covers the root's versions, so
+    /// it reveals even nodes that were deleted again.
     fileprivate var isUnused: Bool {
         let fresh = DataTree(hashSeed: 1, extendedTypes: false)
         return digest == fresh.digest && nodeCount == fresh.nodeCount

@@ -40,8 +40,8 @@ package struct MemberState: Sendable {
         repair = nil
     }
 
-    /// The lineage is saved first, so a history id without a lineage shows that the lineage was
-    /// lost.
+    /// Saves the lineage, and then the history id. Because of this order, a history id without a
+    /// lineage file means that the lineage file was lost.
     package mutating func save<Files: FileSystem & ~Copyable>(
         _ summary: LogSummary, in files: inout Files
     )

@@ -2,10 +2,12 @@ import AviaryWire
 
 /// Snapshots and logs that were copied one level above a `version-2`, or one level below it.
 package enum MisplacedFiles {
-    /// - Parameters: - outer: the names in `directory`, which is `dataDir` or `dataLogDir`. -
-    ///   nested: the names in its `version-2/version-2`. - inner: the names in the `version-2` of
-    ///   both. - isLogDir: whether logs belong below `directory`. If so, snapshots do not make up
-    ///   for missing logs.
+    /// - Parameters:
+    ///   - outer: the file names in `directory`, which is `dataDir` or `dataLogDir`.
+    ///   - nested: the file names in `directory/version-2/version-2`.
+    ///   - inner: the file names in `version-2` of both `dataDir` and `dataLogDir`.
+    ///   - isLogDir: whether logs belong below `directory`. If so, misplaced logs are an error even
+    ///     if `inner` has snapshots.
     /// - Throws: `misplaced` if a server would ignore such files, and start without data or without a log.
     package static func check(
         _ outer: [String], nested: [String] = [], in directory: String, inner: [String],

@@ -1,4 +1,5 @@
-/// Marks a member that has started without data, until it has entered an epoch: rule 1 of docs/protocol.md.
+/// A marker file that exists from when a member starts without data until it has entered an epoch.
+/// See rule 1 of docs/protocol.md.
 package enum RecoveringFile {
     package static let name = "recovering"
 

@@ -3,9 +3,9 @@ package import AviaryWire
 
 /// The replacement of a member's damaged files by a leader's data.
 ///
-/// From the first change until the member has entered an epoch, the file `repairing` holds what the
-/// member knew to be committed. A restart during that time finds the file, and begins the repair
-/// again.
+/// From the repair's first file change until the member has entered an epoch, the file `repairing`
+/// records the member's last known commit point. If the member restarts during that time, it finds
+/// the file and begins the repair again.
 package struct Repair: Sendable {
     package let cause: StorageError
     /// The member's log summary, with the last zxid that it knew to be committed.
@@ -15,8 +15,8 @@ package struct Repair: Sendable {
 
     package static let marker = "repairing"
 
-    /// Returns nil if the directory has never belonged to a member, since it may then hold the only
-    /// copy of the data.
+    /// Returns nil if the directory has never belonged to an ensemble member, since it may then
+    /// hold the only copy of the data.
     init?<Files: FileSystem & ~Copyable>(
         after cause: StorageError, recorded: LogSummary?, in files: borrowing Files,
         logs logFiles: borrowing Files
@@ -96,7 +96,7 @@ extension ReplacedFiles {
 extension StorageError {
     package var isDamage: Bool { code == .corrupt || code == .missing }
 
-    /// The message without its advice, which is for a server that has no peers.
+    /// The error message without its remedy, which applies only to a server that has no peers.
     package var finding: String {
         let text = message.prefix { $0 != ";" }
         return text + (text.count { $0 == "(" } > text.count { $0 == ")" } ? ")" : "")

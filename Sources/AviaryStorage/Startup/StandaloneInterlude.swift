@@ -1,8 +1,8 @@
 package import AviaryWire
 
-/// A member's data that a standalone server has used. That server keeps numbering transactions in
-/// the member's epoch, so its zxids collide with the ensemble's. The file `standalone` holds the
-/// last zxid before the standalone server started.
+/// Tracks the use of an ensemble member's data by a standalone server. The standalone server
+/// continues numbering transactions in the member's epoch, so its zxids collide with the
+/// ensemble's. The file `standalone` holds the last zxid before the standalone server started.
 package enum StandaloneInterlude {
     static let name = "standalone"
     private static let maximumByteCount = 32
@@ -27,8 +27,8 @@ package enum StandaloneInterlude {
         try files.text(of: name, limit: maximumByteCount).map { $0 != last.hexadecimal } ?? false
     }
 
-    /// Assigns a new nonce to the epochs in which the standalone server wrote, so that members
-    /// without a history id do not mistake its writes for their own either.
+    /// Assigns a new nonce to the epochs in which the standalone server wrote. Even members that
+    /// have no history id can then distinguish the standalone server's transactions from their own.
     static func lineage(after summary: LogSummary, nonce: UInt64) -> Lineage {
         let written = Int64(summary.last.epoch)
         var lineage = summary.lineage

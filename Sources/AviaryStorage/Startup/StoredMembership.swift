@@ -2,13 +2,13 @@ package import AviaryWire
 package import Zab
 
 /// The ensemble's committed and proposed configurations, in the file `membership` beside the
-/// snapshots. Deployments replace a `zoo.cfg` or mount it read-only, so only the data can say who
-/// the members are.
+/// snapshots. Deployments often overwrite `zoo.cfg` or mount it read-only, so the membership must
+/// be stored with the data.
 ///
 /// The file has four paragraphs: a checksum of the rest, `addresses`, `committed` and `proposed`.
 package struct StoredMembership: Hashable, Sendable {
-    /// Every address at which a member has ever been listed. A `zoo.cfg` with none of them belongs
-    /// to a copy on other hosts.
+    /// Every address at which a member has ever been listed. If `zoo.cfg` lists none of these
+    /// addresses, the data was copied to an ensemble on other hosts.
     package private(set) var addresses: Set<String> = []
     package private(set) var committed: EnsembleConfiguration
     package private(set) var proposed: EnsembleConfiguration?
@@ -59,15 +59,17 @@ package struct StoredMembership: Hashable, Sendable {
     }
 }
 
-// MARK:
-// - Startup
+// MARK: - Startup
 
 extension StoredMembership {
-    /// The members to start with: the configured ones, unless the data knows of a later reconfiguration.
+    /// The members to start with: those in the configuration files, unless the data records a later
+    /// reconfiguration.
     ///
-    /// - Parameters: - listed: the members in the configuration files. - logged: the members in
-    ///   `/zookeeper/config`, used if the `membership` file is damaged or was never written. -
-    ///   committed: how far the log is known to be committed.
+    /// - Parameters:
+    ///   - listed: the members in the configuration files.
+    ///   - logged: the members in `/zookeeper/config`, used if the `membership` file is damaged or
+    ///     was never written.
+    ///   - committed: the last zxid known to be committed.
     package static func resolve(
         listed: StoredMembership, stored: StoredMembership?, logged: EnsembleConfiguration?,
         committed: Zxid, discarding discarded: String?, notes: inout [String]
@@ -82,7 +84,8 @@ extension StoredMembership {
             if stored == nil { found.addresses = logged.electionAddresses }
         }
         let version = found.latest.version
-        // The first version, with a counter of 0, only repeats what an operator has listed.
+        // A version whose counter is 0 is not a reconfiguration: it only repeats the members that
+        // an operator listed.
         let isLater =
             version.counter > 0
             && (found.committed.version, version) > (

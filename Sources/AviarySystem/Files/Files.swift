@@ -47,7 +47,8 @@ package enum Files {
         return names.filter { $0 != "." && $0 != ".." }.sorted()
     }
 
-    /// An entry may be shorter than its struct, so the name is read in place.
+    /// Reads an entry's name in place, because the entry may be shorter than `dirent` and so must
+    /// not be copied.
     static func name(of entry: UnsafeMutablePointer<dirent>) -> String {
         unsafe withUnsafePointer(to: &entry.pointee.d_name) { pointer in
             unsafe pointer.withMemoryRebound(to: CChar.self, capacity: 256) {

@@ -84,7 +84,8 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
         try close(file)
         let flags = O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC
         var descriptor = unsafe open(path(file), flags, creationMode)
-        // Replace another user's file, which is possible if the directory is writable.
+        // If another user's file cannot be opened, unlink and recreate it, which needs only a
+        // writable directory.
         if descriptor < 0, errno == EACCES, unsafe unlink(path(file)) == 0 {
             descriptor = unsafe open(path(file), flags, creationMode)
         }
@@ -125,7 +126,8 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
         while true {
             let code = aviary_fallocate(descriptor, Int64(end), Int64(size - Int(end)))
             if code == EINTR { continue }
-            // A sparse file works too; a later write then reports a full disk.
+            // If `fallocate` fails, fall back to a sparse file. A later write then reports a full
+            // disk.
             if code == 0 || ftruncate(descriptor, off_t(size)) == 0 { return }
             throw StorageError(
                 code, "cannot reserve \(size) bytes for \(path(file))",
@@ -143,7 +145,7 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
             written[file]?.synced()
             return
         }
-        // Any descriptor of the file will do, so this descriptor need not be writable.
+        // `fdatasync` works on any descriptor of the file, so a read-only one suffices.
         let descriptor = unsafe open(path(file), O_RDONLY | O_CLOEXEC)
         if descriptor < 0 { throw failed("open", file) }
         defer { Glibc.close(descriptor) }

@@ -1,6 +1,7 @@
 import Glibc
 
-/// Why a file cannot be used. The reason continues a sentence that starts with the file's name.
+/// An error in reading a text file. `reason` is the rest of a message that starts with the file's
+/// name.
 package struct TextFileError: Error {
     package var reason: String
     /// There is no such file.

@@ -12,8 +12,8 @@ struct WrittenFile {
     private var dropped = 0
 
     /// Pages are evicted in chunks of this size, staying one chunk behind the end. The kernel may
-    /// still hold recently written pages in per-CPU lists, and evicting those would involve every
-    /// processor.
+    /// still hold recently written pages in per-CPU lists, and evicting those pages would make it
+    /// drain the lists of every CPU.
     private static let chunk = 1 << 20
 
     init(_ descriptor: CInt) {

@@ -5,7 +5,8 @@ import Synchronization
 
 /// A command and all processes that it starts, which may run only while a lock is held.
 ///
-/// The command stays in this process group and terminal. This process adopts its orphans, so no descendant escapes.
+/// The command stays in this process's process group and terminal. This process adopts the
+/// command's orphaned descendants, so that it can signal and wait for all of them.
 package final class Job: Sendable {
     /// The lock that the job runs under.
     package struct Lease: Sendable {
@@ -30,7 +31,7 @@ package final class Job: Sendable {
     /// How long a suspended program has to restore the terminal.
     private static let suspensionGraceMicroseconds: UInt32 = 100_000
     private static let killIntervalMicroseconds: UInt32 = 10_000
-    /// Processes that outlive the command by less than this are not worth a message.
+    /// Processes that outlive the command by less than this delay are not reported.
     private static let lingeringDelay = DispatchTimeInterval.seconds(1)
 
     /// Children that this process had before its exec, such as the reader of `> >(tee log)`.
@@ -69,7 +70,8 @@ package final class Job: Sendable {
         return signals
     }
 
-    /// A private queue gets a thread however few cores there are, so blocking it never delays the lock.
+    /// Runs blocking work on a private queue, which gets its own thread even with few cores. The
+    /// work therefore never delays the tasks that maintain the lock.
     private static func onOwnThread(_ work: @escaping @Sendable () -> Void) {
         DispatchQueue(label: "aviary.job").async(execute: work)
     }
@@ -77,7 +79,7 @@ package final class Job: Sendable {
     /// Runs the job until its last process has ended. Cancelling the task sends SIGTERM, and SIGKILL after `grace`.
     ///
     /// - Parameters:
-    ///   - count: how many of this process's last arguments are the command.
+    ///   - count: the number of trailing arguments of this process that form the command.
     ///   - lingering: called once with the processes that keep the job running after the command has
     ///     ended, parents first.
     /// - Returns: the command's exit status, or 128 plus the signal that ended it.
@@ -102,7 +104,8 @@ package final class Job: Sendable {
                 send(Signal(number: SIGTERM))
                 let end = ContinuousClock.now + grace
                 while .now < end { usleep(Self.killIntervalMicroseconds) }
-                // A process may fork between the search and the signal.
+                // Repeat until the job has ended, because a process may fork after the job's
+                // processes were listed and before it is killed.
                 while send(Signal(number: SIGKILL)) { usleep(Self.killIntervalMicroseconds) }
             }
         }
@@ -191,7 +194,8 @@ package final class Job: Sendable {
         }
     }
 
-    /// Suspends the job together with this process, which cannot confirm the lock meanwhile.
+    /// Suspends the job together with this process, because a suspended process cannot verify that
+    /// it still holds the lock.
     package func suspend(on signal: Signal) {
         if send(signal) { usleep(Self.suspensionGraceMicroseconds) }
         send(Signal(number: SIGSTOP))

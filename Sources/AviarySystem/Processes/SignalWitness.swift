@@ -5,8 +5,8 @@ import Glibc
 /// received, as from systemd or `kill -- -PGID`. Forwarding the latter would interrupt the job's
 /// cleanup.
 ///
-/// The kernel does not say who else got a signal, so an idle child with all signals blocked
-/// collects the signals that the whole job receives.
+/// The kernel does not report which other processes received a signal. So an idle child, the
+/// witness, blocks all signals: any signal pending on it was sent to the whole job.
 struct SignalWitness {
     /// How long to allow a sender to signal the job's other processes after it has signalled this
     /// process.
@@ -30,7 +30,8 @@ struct SignalWitness {
         return bit != 0
     }
 
-    /// The witness ends with the command, so that an absence of children means the end of the job.
+    /// Records a child's exit. The witness is killed when the command ends, so that this process
+    /// has no children left once the job has ended.
     mutating func childEnded(_ child: pid_t, isCommand: Bool) {
         if child == process { process = nil }
         guard isCommand, let process else { return }

@@ -2,7 +2,8 @@ import Glibc
 
 /// Prints a line when a failed precondition ends the process.
 package enum TrapNotice {
-    /// Written between runs, while the process is single-threaded, and read in the signal handler.
+    /// Written between simulation runs, while the process is single-threaded, and read in the
+    /// signal handler.
     nonisolated(unsafe) private static var text: [UInt8] = []
     nonisolated(unsafe) private static var previous = sigaction()
 

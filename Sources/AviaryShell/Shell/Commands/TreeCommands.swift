@@ -191,9 +191,11 @@ struct Usage {
 extension Shell {
     private static let deleteFailure = "Failed to delete some node(s) in the subtree!"
 
-    /// Deletes a subtree in one transaction, unless it has grown beyond the count that was shown.
+    /// Deletes a subtree in one transaction, unless it now has more nodes than the `count` shown to
+    /// the user.
     ///
-    /// - Returns: false if the server lacks the request, or has refused it.
+    /// - Returns: false if the server does not support `removeRecursive`, or has rejected the
+    ///   request.
     fileprivate func deleteAtomically(_ top: Path, count: Int) async throws(ShellError) -> Bool {
         do throws(ClientError) {
             guard try await client.supports(.removeRecursive) else { return false }

@@ -1,6 +1,6 @@
 import AviarySystem
 
-/// The file of an import, which is read several times, a line at a time.
+/// The input file of an import, which is read line by line in several passes.
 final class ExportFile {
     struct Line {
         let number: Int
@@ -29,7 +29,7 @@ final class ExportFile {
 
     deinit { descriptor.close() }
 
-    /// A pipe is copied to a temporary file.
+    /// Returns a seekable descriptor, copying a pipe's contents to a temporary file.
     private static func rewindable(_ source: Descriptor) throws(Errno) -> Descriptor {
         if (try? source.rewind()) != nil { return source }
         defer { source.close() }

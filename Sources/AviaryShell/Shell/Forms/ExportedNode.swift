@@ -44,7 +44,7 @@ struct ExportedNode {
     @ShellActor
     static func read(_ shell: Shell, _ top: Path) async throws(ShellError) -> [ExportLine] {
         let paths = try await TreeWalk.paths(shell, top).filter {
-            // The servers' own nodes cannot be imported.
+            // Skip the system nodes under /zookeeper, which cannot be imported.
             top != .root || !$0.isWithin("/zookeeper")
         }
         var acls: [Path: [ACL]] = [:]
@@ -139,7 +139,8 @@ private struct Members: Decodable {
         hasOldKeys = !all.contains(.base64) && all.contains(.kind) && all.contains(.acl)
     }
 
-    /// Other keys are ignored, but ignoring "ACL" would create a node that is open to everyone.
+    /// Rejects known keys with the wrong capitalization. Unknown keys are ignored, but ignoring
+    /// "ACL" would create a node that is open to everyone.
     private static func checkSpelling(of keys: [AnyKey]) throws(ShellError) {
         for written in keys.map(\.stringValue).sorted() {
             let meant = Key.allCases.map(\.stringValue).first {
@@ -167,7 +168,7 @@ private struct Members: Decodable {
     }
 
     func bytes(isBase64: Bool) throws(ShellError) -> [UInt8]? {
-        // Text that is not base64 was written by hand.
+        // If the text is not valid base64, it was written by hand and is used literally.
         if isBase64, let bytes = text.flatMap({ Base64.decode($0) }) { return bytes }
         let written = text.map { Array($0.utf8) }
         guard let base64 else { return written }
