@@ -8,7 +8,7 @@ import AviaryText
 /// that count: the count grows by one with each node that is created, even if the node is deleted
 /// at once.
 package struct ChildCounters: Sendable {
-    /// The server has refused the creations and deletions that advance a counter.
+    /// An error from the create and delete requests that advance a counter.
     package struct Failure: Error {
         package let parent: Path
         package let steps: Int
@@ -20,9 +20,11 @@ package struct ChildCounters: Sendable {
     private static let maximumSteps: Int64 = 10_000_000
     /// The size limit of one request, well below the servers' default limit of 1 MB.
     private static let requestByteCount = 64 << 10
-    /// The size limit for few steps, and for servers with a very low `jute.maxbuffer`.
+    /// The request size limit when there are few steps, or the server has a very low
+    /// `jute.maxbuffer`.
     private static let smallRequestByteCount = 1 << 10
-    /// Up to this many steps, larger requests save no time worth the question to the server.
+    /// Up to this many steps, larger requests save too little time to justify probing the server's
+    /// request size limit.
     private static let fewSteps: Int64 = 1000
     /// The maximum number of requests in flight.
     private static let window = 16
@@ -44,7 +46,7 @@ package struct ChildCounters: Sendable {
         if count > 0 { wanted[parent] = max(count, wanted[parent] ?? 0) }
     }
 
-    /// The work that remains to be done.
+    /// The counter advances that still have to be applied.
     package struct Plan: Sendable {
         fileprivate(set) var advances: [(parent: Path, steps: Int)] = []
         fileprivate var requestByteCount = ChildCounters.smallRequestByteCount
@@ -117,7 +119,9 @@ package struct ChildCounters: Sendable {
         return plan
     }
 
-    /// The shortest unused name, since each step logs the path twice. No reader ever sees the node.
+    /// A child path with the shortest unused name, since each step writes the path to the
+    /// transaction log twice. The node is created and deleted in one multi, so no reader ever sees
+    /// it.
     private static func temporaryChild(of parent: Path, _ zk: ZooKeeper) async throws(ClientError)
         -> Path
     {

@@ -7,9 +7,9 @@ import AviaryTLS
 
 /// The TLS options of every command that connects, and the default servers that follow from them.
 ///
-/// Options override variables, and single files override a client directory. A directory or
-/// properties file named by an option describes the whole connection, so variables are then
-/// ignored.
+/// Options override environment variables, and options for individual files override a client
+/// directory. A directory or properties file named by an option describes the whole connection, so
+/// environment variables are then ignored.
 package struct ClientEncryption: ParsableArguments {
     @Option(
         name: .customLong("client-dir"),
@@ -72,7 +72,8 @@ package struct ClientEncryption: ParsableArguments {
         return Self.withSecurePorts(text ?? host, like: recorded)
     }
 
-    /// Text that is not a connect string stays as it is, for the client to report.
+    /// Adds the secure port to hosts that have no port. An invalid connect string is returned
+    /// unchanged, so that the client reports the error.
     private static func withSecurePorts(_ text: String, like recorded: String?) -> String {
         guard let parsed = try? ConnectString(text), !parsed.hosts[0].isSocket else { return text }
         let known = recorded.flatMap { try? ConnectString($0) }?.hosts ?? []

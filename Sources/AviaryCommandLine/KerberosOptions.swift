@@ -88,7 +88,7 @@ package struct KerberosOptions: ParsableArguments {
         }
     }
 
-    /// Checks that the file exists, because the library does not report a missing file.
+    /// Checks that the file exists, because the Kerberos library does not report a missing file.
     private func existing(_ file: String) throws -> String {
         guard Files.exists(file) else { throw ToolExit.unusable("\(file): there is no such file") }
         return file

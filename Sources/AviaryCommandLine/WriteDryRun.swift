@@ -1,11 +1,11 @@
 package import AviaryClient
 import AviaryText
 
-/// Finds out whether the servers would accept many writes, before the first is made.
+/// Checks whether the servers would accept a set of writes, before any of them is made.
 ///
-/// The servers decide, not a copy of their rules: one write of each kind is sent in a form that
-/// passes all other checks, and then must fail. That leaves a failed transaction in the log, and
-/// changes no node.
+/// Rather than duplicating the servers' rules, it sends one write of each kind, in a form that
+/// passes all other checks and is then certain to fail. That leaves a failed transaction in the
+/// log, and changes no node.
 package struct WriteDryRun: Sendable {
     /// The attributes that decide whether a node may be created, apart from its parent and size.
     package struct Attributes: Hashable, Sendable {
@@ -27,7 +27,7 @@ package struct WriteDryRun: Sendable {
     /// A write that would fail.
     package struct Refusal: Error {
         package let path: Path
-        /// A clause that names the path.
+        /// A description of the problem, as a clause that includes the path.
         package let problem: String
         /// The server's error; nil if the write is too large.
         package let cause: ClientError?
@@ -37,23 +37,24 @@ package struct WriteDryRun: Sendable {
     private struct Place {
         /// The nearest existing node, or the root if that is a chroot which does not exist yet.
         let base: Path
-        /// The node that is first created below `base`, in place of a parent that does not have
-        /// these attributes yet; nil if `base` is the parent.
+        /// The attributes of a stand-in node that is first created below `base`, to represent a
+        /// parent that does not have these attributes yet; nil if `base` itself is the parent.
         let standIn: Attributes?
-        /// Whether `base` gets another ACL first, so that a refusal of the stand-in means nothing.
+        /// Whether the real run changes the ACL of `base` first. If so, a refusal to create the
+        /// stand-in under the current ACL is inconclusive.
         let isChanging: Bool
     }
 
-    /// Writes of one kind succeed or fail alike.
+    /// A class of writes that all succeed or all fail, so that only one of them has to be tried.
     private enum Kind: Hashable {
-        /// A creation, or without attributes a step of a counter.
+        /// A node creation; with nil attributes, a step that advances a sequence counter.
         case child(Attributes?, base: Path?, standIn: Attributes?)
         case overwrite(from: [ACL], to: [ACL]?)
     }
 
     private static let window = 64
     private static let childName = "aviary-rehearsal"
-    /// No node is at this version in practice, and it is not -1, which matches any.
+    /// A version that no node has in practice. It must not be -1, which matches any version.
     private static let wrongVersion = Int32.min / 2
 
     private var creations: [Path] = []
@@ -81,7 +82,7 @@ package struct WriteDryRun: Sendable {
         acl.reduce(4) { $0 + 12 + $1.identity.scheme.bytes.count + $1.identity.id.bytes.count }
     }
 
-    /// A request has a header, a path, and then its body.
+    /// Tracks the largest request. A request's size is the sum of its header, path and body.
     private mutating func noteRequest(for path: Path, _ bodyByteCount: Int) {
         let byteCount = 12 + path.bytes.count + bodyByteCount
         if byteCount > largest?.byteCount ?? 0 { largest = (path, byteCount) }
@@ -113,7 +114,8 @@ package struct WriteDryRun: Sendable {
             isChanging: newACLs[base] != nil)
     }
 
-    /// - Parameter attributes: those of a new node; nil for a step of a counter.
+    /// - Parameter attributes: the new node's attributes; nil for a step that advances a sequence
+    ///   counter.
     private func tryWrite(
         _ attributes: Attributes?, at place: Place, for path: Path, _ seen: inout Set<Kind>,
         _ zk: ZooKeeper
@@ -170,7 +172,8 @@ package struct WriteDryRun: Sendable {
                 do throws(ClientError) {
                     live = try await read.value.acl
                 } catch {
-                    // If the ACL may not be read, it may not be set either, which is reported below.
+                    // A client that may not read the ACL may not set it either; the dry-run write
+                    // below reports that.
                     guard error.refusal == .noAuth || error.refusal == .noNode else { throw error }
                 }
                 if let acl, Set(acl) != Set(live) { changing[path] = acl }

@@ -1,10 +1,11 @@
 import AviaryClient
 
 extension ZooKeeper {
-    /// Whether the server reads a request of this length, not counting the chroot.
+    /// Whether the server accepts a request of this length, not counting the chroot.
     ///
-    /// A server does not report its `jute.maxbuffer`, but closes the connection at a longer request.
-    /// This sends a read of that length; the client then reconnects by itself.
+    /// A server does not report its `jute.maxbuffer`, but closes the connection when it receives a
+    /// longer request. This method sends a read request of the given length; if the server closes
+    /// the connection, the client reconnects automatically.
     func acceptsRequest(byteCount: Int) async throws(ClientError) -> Bool {
         // The header, the path's length, its slash and the watch flag.
         let overhead = 14

@@ -144,7 +144,8 @@ package struct BenchCommand: AsyncParsableCommand {
     }
 }
 
-/// Opened before the benchmark runs, so that an unwritable path fails at once.
+/// The file for the plot. It is opened before the benchmark runs, so that an unwritable path is
+/// reported at once.
 private struct PlotFile {
     private let path: String
     private let descriptor: Descriptor

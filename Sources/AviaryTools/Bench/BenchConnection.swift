@@ -18,12 +18,13 @@ final class BenchConnection: Sendable {
         zk = try ZooKeeper(plan.servers, configuration: plan.clientConfiguration)
     }
 
-    /// Connects, and keeps connected until it is closed.
+    /// Connects, and maintains the connection until the client is closed.
     func run() async {
         do throws(ClientError) {
             try await zk.run()
         } catch {
-            // The connection's requests fail with the same error, and are counted there.
+            // The connection's requests fail with the same error, and are counted as errors, so it
+            // can be ignored here.
         }
     }
 
@@ -104,7 +105,8 @@ extension BenchPlan {
         var configuration = ClientConfiguration()
         configuration.sessionTimeout = sessionTimeout
         configuration.credentials = credentials
-        // A slower request counts as an error, and does not delay the end of the benchmark.
+        // A request that takes longer than this counts as an error, and so cannot hold up the end
+        // of the benchmark.
         configuration.requestTimeout = .seconds(30)
         configuration.maximumOutstanding = max(configuration.maximumOutstanding, 2 * depth)
         configuration.maximumQueuedBytes = .max

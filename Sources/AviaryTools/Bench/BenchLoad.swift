@@ -34,7 +34,8 @@ struct BenchLoad: Sendable {
 
     // MARK: Closed loop
 
-    /// Replies come in the order of the requests, so that it is enough to wait for the oldest.
+    /// Keeps `depth` requests in flight. Replies arrive in request order, so it is enough to wait
+    /// for the oldest request.
     private func ask(_ connection: BenchConnection) async {
         var random = SeededRandom(seed: UInt64(connection.index + 1))
         var flight = (0..<plan.depth).map { _ in
@@ -77,7 +78,7 @@ struct BenchLoad: Sendable {
         let due: Int64
     }
 
-    /// How many requests of one connection wait for their replies.
+    /// The number of requests on one connection that are awaiting a reply.
     private final class Outstanding: Sendable {
         private let count = Atomic<Int>(0)
         private let limit: Int

@@ -2,7 +2,8 @@ import AviaryClient
 import AviaryWire
 import Synchronization
 
-/// The nodes of one benchmark, all below a node that it made itself. Nothing else is ever deleted.
+/// The nodes of one benchmark, all below a root node that the benchmark creates. It never deletes
+/// any other node.
 struct BenchNodes: Sendable {
     let root: Path
     /// The nodes that are created before the measurement.
@@ -54,7 +55,7 @@ struct BenchNodes: Sendable {
         }
     }
 
-    /// Removes what was prepared, and the root.
+    /// Deletes the prepared nodes and the root.
     func remove(_ zk: ZooKeeper) async throws(ClientError) {
         try await remove(prepared.prefix(begun.count.load(ordering: .relaxed)), zk)
         try await remove([root], zk)

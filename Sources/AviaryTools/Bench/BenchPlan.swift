@@ -37,7 +37,7 @@ enum BenchWorkload: String, CaseIterable, Sendable, ExpressibleByArgument {
     var usesRequests: Bool { self != .watch && self != .connect }
 }
 
-/// One kind of operation, as results name it.
+/// A kind of operation, under the name that is shown in the results.
 enum BenchKind: String, Sendable {
     case get, exists, children, set, create, ephemeral, multi, watch, connect
 

@@ -74,7 +74,7 @@ struct BenchPlot {
         curve(points, color: "#009e73")
     }
 
-    /// The scale is logarithmic: what matters spans several powers of ten.
+    /// Uses a logarithmic scale, because latencies span several orders of magnitude.
     private mutating func drawLatency(_ panel: Panel) {
         text("latency (logarithmic)", panel.left, panel.top - 10)
         let latencies = result.intervals.filter { $0.count > 0 }

@@ -4,9 +4,10 @@ import Synchronization
 
 /// Records the outcome of every request, from all tasks.
 ///
-/// With a rate, a request counts if it *should have been sent* within the time that is measured,
-/// and its latency begins then: a server that stalls does not hide the requests that had to wait
-/// for it. Without a rate, a request counts if its reply arrived within that time.
+/// With a fixed rate, a request is counted if it was *scheduled* to be sent within the measurement
+/// window, and its latency is measured from the scheduled time. This avoids coordinated omission:
+/// the requests that a server stall delays still show in the results. Without a rate, a request is
+/// counted if its reply arrived within the window.
 final class BenchRecorder: Sendable {
     typealias Latencies = Histogram<UInt64>
 
@@ -14,7 +15,8 @@ final class BenchRecorder: Sendable {
     struct Totals: Sendable {
         /// The latencies, in the order of the workload's kinds.
         var latencies: [Latencies]
-        /// Replies that arrived within the window, whenever their requests were due.
+        /// The number of replies that arrived within the window, regardless of when their requests
+        /// were due.
         var completed = 0
         /// Error counts by kind.
         var errors: [String: Int] = [:]
@@ -90,8 +92,8 @@ final class BenchRecorder: Sendable {
         }
     }
 
-    /// Records operations that were due but never started. Each counts with the time that it
-    /// waited; otherwise, the slower the servers, the more of their latency would be omitted.
+    /// Records operations that were due but never started, each with its waiting time as its
+    /// latency. Otherwise the results would understate the latency of slow servers.
     func missed(_ count: Int, since due: Int64) {
         guard window.contains(due) else { return }
         let latency = min(UInt64(window.upperBound - due), Self.maximumNanoseconds)
@@ -100,7 +102,8 @@ final class BenchRecorder: Sendable {
 
     var totals: Totals { state.withLock { $0.totals } }
 
-    /// The replies within the window since the last call.
+    /// Returns the statistics of the replies that arrived within the window since the last call,
+    /// and starts a new interval.
     func takeInterval() -> BenchInterval {
         let now = min(BenchClock.now(), window.upperBound)
         let (latencies, begin) = state.withLock { state in

@@ -6,7 +6,7 @@ import AviaryText
 import AviaryWire
 import UnixSignals
 
-/// Why there is no result.
+/// An error that ends a benchmark without a result.
 struct BenchFailure: Error {
     /// The failure and its remedy, in one line.
     let message: String
@@ -35,7 +35,7 @@ struct BenchResult: Sendable {
     }
 }
 
-/// One benchmark: connects, makes the nodes, measures, and leaves no trace.
+/// One benchmark run: connects, creates the nodes, measures, and deletes the nodes again.
 struct BenchRun: Sendable {
     let plan: BenchPlan
     let progress: BenchProgress
@@ -187,7 +187,8 @@ struct BenchRun: Sendable {
 
     // MARK: Cleaning up
 
-    /// - Returns: what is left behind, and why.
+    /// - Returns: a message that names the nodes left behind and the reason; nil if all were
+    ///   deleted.
     private func cleanUp(
         _ nodes: BenchNodes, _ connections: [BenchConnection], _ zk: ZooKeeper
     ) async -> String? {

@@ -11,7 +11,8 @@ struct CertificateFile: Hashable {
     /// be revoked.
     let archive: String
 
-    /// Revoking renames the file, so that only a renewal by name brings the identity back.
+    /// The file's path after revocation. Revoking renames the file, so that the identity is renewed
+    /// only if the operator names it explicitly.
     var revokedPath: String { path + ".revoked" }
     var isActive: Bool { FileKind(path) == .file }
     var exists: Bool { isActive || FileKind(revokedPath) == .file }
@@ -24,7 +25,7 @@ struct CertificateFile: Hashable {
         Files.exists(archive) ? try IssuedCertificate.all(in: archive) : []
     }
 
-    /// Archives the present certificate first.
+    /// Replaces the file's contents, after archiving the current certificate.
     func replace(with text: String) throws {
         let folder = String(archive[..<(archive.lastIndex(of: "/") ?? archive.endIndex)])
         if !Files.exists(folder) {

@@ -31,8 +31,8 @@ struct CertificateReport {
     // MARK: Checking
 
     /// - Parameters:
-    ///   - path: a configuration, or a directory with several.
-    ///   - client: a client's certificate, to see whether servers would accept it.
+    ///   - path: a configuration file, or a directory created by `aviary init`.
+    ///   - client: a client's certificate file, to check whether the servers would accept it.
     mutating func add(_ path: String, client: String?) async throws {
         guard FileKind(path) == .directory else {
             return try addFile(path, clients: client.map { [$0] } ?? [])
@@ -96,7 +96,8 @@ struct CertificateReport {
         sections.append(Section(title: file, lines: sorted))
     }
 
-    /// Whether a server of this configuration would accept a caller's certificate.
+    /// Checks whether a server with this configuration would accept the certificate of a connecting
+    /// client or member.
     private func verify(_ client: String, _ side: TLSSide, _ configuration: ServerConfiguration)
         -> TLSFinding
     {

@@ -1,10 +1,10 @@
-/// The files in a client's folder besides its certificate.
+/// The contents of the files in a client's folder, other than the certificates.
 struct ClientTexts {
     let client: String
     let ensemble: String
     /// The connect string.
     let servers: String
-    /// The node that the client owns under a closed root.
+    /// The node that the client owns if the root is closed (`--closed-root`).
     let subtree: String?
 
     /// Settings for clients in Java.

@@ -1,12 +1,12 @@
 import AviaryCommandLine
 import AviaryText
 
-/// Files of an ensemble's directory that have to reach their servers and clients.
+/// Files in an ensemble's directory that have to be copied to its servers and clients.
 struct Delivery {
     let ensemble: SecuredEnsemble
     let paths: [String]
 
-    /// Prints a command for each server, and the files of the clients.
+    /// Prints an `scp` command for each server, and lists the files to copy to clients.
     func print(to output: Output) throws {
         let copies = try ensemble.servers().compactMap { folder -> String? in
             let own = paths.filter { $0.hasPrefix(folder.path + "/") }

@@ -2,7 +2,7 @@ import AviaryClient
 import AviaryConfiguration
 import AviaryTLS
 
-/// The certificates that the servers of an ensemble's directory have loaded, by their own report.
+/// The certificates that the servers of an ensemble's directory report as loaded.
 struct Deployment {
     enum Report {
         /// The server's answer to `conf`.
@@ -12,7 +12,7 @@ struct Deployment {
         case refusesAdministrator
         /// The server has a certificate from a CA that is newer than this directory's.
         case ahead(issuer: String)
-        /// The reason continues a sentence that starts with the server's name.
+        /// The server's state is unknown. The reason is a phrase to follow the server's name.
         case unknown(String)
 
         func loaded(_ side: EnsembleCA.Side) -> LoadedCertificates? {
@@ -69,7 +69,8 @@ struct Deployment {
         }
     }
 
-    /// Files from an outdated copy of the directory would lock everybody out.
+    /// Throws if a server uses a newer CA than this directory has. Deploying files from such an
+    /// outdated copy of the directory would lock everybody out.
     func checkDirectoryIsCurrent(_ path: String) throws(UsageError) {
         for case (let server, .ahead(let issuer)) in reports {
             throw UsageError(
@@ -78,7 +79,8 @@ struct Deployment {
         }
     }
 
-    /// The servers that refuse the administrator, or whose files of one side fail a test.
+    /// The servers that refuse the administrator's certificate, or whose loaded certificates for
+    /// `side` fail `test`.
     func servers(
         _ side: EnsembleCA.Side, failing test: (String, LoadedCertificates) throws -> Bool
     ) rethrows -> [String] {

@@ -2,13 +2,15 @@ import AviaryStorage
 import AviarySystem
 import AviaryTLS
 
-/// The CA of the clients or of the members, in an ensemble's folder `authority`. During a rotation there are two.
+/// The CA for clients or for members, stored in the ensemble's `authority` folder. During a
+/// rotation, it consists of an old and a new CA.
 ///
-/// The new CA's certificate and key share one file, whose name is the stage of the rotation. So each stage
-/// begins with one rename, and an interrupted step can be repeated.
+/// The new CA's certificate and key share one file, whose name records the stage of the rotation.
+/// Each stage therefore begins with a single atomic rename, and an interrupted step can be
+/// repeated.
 struct EnsembleCA {
     enum Side: String, CaseIterable {
-        /// Issues the clients' certificates, and those that servers show to clients.
+        /// Issues the clients' certificates, and the certificates that servers present to clients.
         case clients
         case members
 
@@ -103,7 +105,7 @@ struct EnsembleCA {
         return try certificate.isListed(in: revocationPath)
     }
 
-    /// Stores the lists with these certificates added.
+    /// Adds these certificates to the revocation lists, and writes the lists.
     func revoke(_ certificates: [IssuedCertificate]) throws {
         try FileText.replace(revocationPath, with: try revocationText(adding: certificates))
     }
@@ -128,7 +130,7 @@ struct EnsembleCA {
         "\(folder)/retired-\(side)-\(Self.generation(of: trusted[trusted.count - 1].name) - 1)"
     }
 
-    /// Copies the old CA's files, so that it can be trusted again.
+    /// Archives the old CA's files, so that an operator can trust that CA again later.
     func archive() throws {
         guard stage == .issuing, !Files.exists(retiredFolder) else { return }
         var new = NewFolder()
@@ -138,7 +140,8 @@ struct EnsembleCA {
         try new.write(to: retiredFolder)
     }
 
-    /// Makes the next CA. It needs a name of its own, because revocation lists name their CA.
+    /// Creates the next CA. It needs a distinct name, because a revocation list identifies its CA
+    /// by name.
     mutating func addNext() throws {
         let number = Self.generation(of: issuer.name) + 1
         let next = try CertificateAuthority(

@@ -13,7 +13,7 @@ struct EnsembleGrowth {
 
     private var active: [ServerFolder] { present.filter { !$0.isRevoked } }
 
-    /// - Parameter hosts: as `--servers` lists them.
+    /// - Parameter hosts: the value of `--servers`.
     func add(servers hosts: String?, clients: [String]) throws -> InitReport {
         var report = InitReport(
             kind: .moreClients, ensemble: ensemble, connect: try ensemble.connectString())
@@ -85,8 +85,9 @@ struct EnsembleGrowth {
         "reconfigEnabled": "true", "standaloneEnabled": "false",
     ]
 
-    /// The `zoo.cfg` of an existing member, so that the operator's changes carry over. It lists one new server
-    /// only: several could form a quorum of their own.
+    /// Derives a new server's `zoo.cfg` from an existing member's, so that the operator's changes
+    /// carry over. The file lists only one new server, because several new servers could form a
+    /// quorum of their own.
     private func configuration(of server: SecuredServer, like model: ServerFolder) -> String? {
         guard let original = model.configuration else { return nil }
         var text = SettingsText(original)

@@ -6,7 +6,7 @@ import Zab
 /// The servers of a `zoo.cfg`, of Aviary or Apache, which may be on other machines.
 struct ExistingEnsemble {
     let names: ServerNames
-    /// Where the file is, as an absolute path.
+    /// The absolute path of the directory that contains the file.
     let directory: String
 
     init(_ file: String) throws(UsageError) {
@@ -33,9 +33,10 @@ struct ExistingEnsemble {
 
 /// Reads a `zoo.cfg` that may belong to another machine.
 enum ForeignConfiguration {
-    /// - Parameter own: the folder that holds the files until they are copied to the paths in `zoo.cfg`.
-    /// - Returns: the configuration, with the first member as this server if there is no `myid`
-    ///   here.
+    /// - Parameter own: the local server folder that holds the files until they are copied to the
+    ///   paths in `zoo.cfg`.
+    /// - Returns: the configuration. If there is no `myid` on this machine, the first member's id
+    ///   is used as the server id.
     static func read(
         _ path: String, in own: ServerFolder? = nil
     ) throws(ConfigurationError) -> (ServerConfiguration, [ConfigurationWarning]) {
@@ -60,7 +61,8 @@ enum ForeignConfiguration {
                         members += "\n" + content
                         return content
                     }
-                    // Packages install a `myid` that holds only instructions.
+                    // Distribution packages install a placeholder `myid` that contains instructions
+                    // instead of a number.
                     let isNumber = content.contains(where: \.isNumber) && !content.contains(" ")
                     return isNumber ? content : firstMember(in: members) ?? content
                 } catch {

@@ -27,8 +27,8 @@ enum FileText {
         }
     }
 
-    /// Creates or replaces a file atomically. A replaced file keeps its owner, group and mode, since a server
-    /// may be reading it; but a new secret is never readable by everybody.
+    /// Creates or replaces a file atomically. A replaced file keeps its owner, group and mode,
+    /// since a server may need to read it. However, a secret file is never left world-readable.
     static func replace(_ path: String, with text: String, isSecret: Bool = false)
         throws(StorageError)
     {

@@ -191,7 +191,7 @@ package struct InitCommand: ParsableCommand {
         return report
     }
 
-    /// Adds the certificates, and writes it all.
+    /// Adds the certificates to the folder, and writes the folder to disk.
     private func finish(_ folder: inout NewFolder, _ report: inout InitReport) throws {
         let ensemble = report.ensemble
         for server in report.servers {

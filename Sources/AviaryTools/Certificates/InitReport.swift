@@ -19,7 +19,7 @@ struct InitReport {
     let ensemble: SecuredEnsemble
     /// The connect string.
     var connect: String
-    /// The servers created by this run; likewise `clients`.
+    /// The servers that this run created. Likewise, `clients` lists only the new clients.
     var servers: [SecuredServer] = []
     var clients: [String] = []
     var layout = ServerLayout(at: nil)

@@ -7,7 +7,7 @@ struct JavaClientSettings {
     let values: ClientProperties
     let file: String
 
-    /// Whether a text is for a client and not for a server.
+    /// Whether these properties configure a client rather than a server.
     static func describes(_ values: [String: String]) -> Bool {
         values["dataDir"] == nil
             && values.keys.contains {

@@ -39,7 +39,7 @@ struct NewFolder {
         }
     }
 
-    /// Parents before their children.
+    /// The subdirectories to create, parents before their children.
     private var folders: [String] {
         var found: [String] = []
         for file in files {

@@ -75,7 +75,8 @@ struct RotateCACommand: AsyncParsableCommand {
         }
     }
 
-    /// The sides to rotate. Later steps continue with the sides that the first step began.
+    /// The sides whose CA to rotate. Steps after `add` apply only to sides with a rotation in
+    /// progress.
     private func sides(of ensemble: SecuredEnsemble) throws(UsageError) -> [EnsembleCA.Side] {
         let sides = EnsembleCA.Side.allCases.filter {
             (only ?? $0) == $0 && (step == .add || ensemble[$0].stage != nil)
@@ -101,8 +102,8 @@ struct RotateCACommand: AsyncParsableCommand {
         }
     }
 
-    /// Servers must trust the new CA before it issues, and use its certificates before the old one
-    /// is retired.
+    /// Checks that the servers are ready for the step. They must trust the new CA before it issues
+    /// certificates, and must use its certificates before the old CA is retired.
     private func checkServers(
         _ side: EnsembleCA.Side, _ ensemble: SecuredEnsemble, _ deployment: Deployment
     ) throws {
@@ -130,7 +131,7 @@ struct RotateCACommand: AsyncParsableCommand {
             if ensemble[side].stage == nil { try ensemble[side].addNext() }
             return try ensemble.publishTrust(side)
         case .reissue:
-            // The first step may have been interrupted.
+            // Publish the trust stores again, in case the `add` step was interrupted.
             _ = try ensemble.publishTrust(side)
             try ensemble[side].advance(to: .issuing)
             try ensemble.renew(try outdated(side, ensemble))

@@ -6,7 +6,7 @@ import AviaryTLS
 
 /// Renewal, revocation, and the distribution of trust stores and revocation lists.
 extension SecuredEnsemble {
-    /// Runs a command on an existing directory, which is locked meanwhile.
+    /// Runs a command on an existing directory, while holding the directory's lock.
     static func change(at directory: String, _ body: (inout SecuredEnsemble, Output) throws -> Void)
         throws
     {
@@ -32,7 +32,8 @@ extension SecuredEnsemble {
         }
     }
 
-    /// Reads the directory after other commands have finished changing it.
+    /// Waits for the directory's lock, then reads the directory and runs `body` while holding the
+    /// lock.
     static func locked<Value>(
         _ directory: String, _ body: (inout SecuredEnsemble) throws -> Value
     ) throws -> Value {
@@ -73,11 +74,11 @@ extension SecuredEnsemble {
         }
     }
 
-    /// Issues all certificates before it changes the first file.
+    /// Renews the certificates. All new certificates are issued before any file is changed.
     func renew(_ files: [CertificateFile]) throws {
         let texts = try files.map { file in
             let (authority, old) = (self[file.side], try file.certificate())
-            // A revoked certificate may have outlived its CA.
+            // A revoked certificate can be renewed even if its CA has been retired since.
             guard authority.hasIssued(old) || !file.isActive else {
                 throw TLSFileError(
                     file.path,
@@ -120,7 +121,9 @@ extension SecuredEnsemble {
         }
     }
 
-    /// The folders of revoked identities are kept current too, for a later renewal, but are not returned.
+    /// Writes a file into the folder of each identity on this side, and returns the paths. The
+    /// folders of revoked identities are updated too, in case they are renewed later, but their
+    /// paths are not returned.
     private func publish(
         _ side: EnsembleCA.Side,
         _ content: (CertificateFile) throws -> (path: String, text: String)?

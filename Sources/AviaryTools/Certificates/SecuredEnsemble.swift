@@ -8,7 +8,7 @@ struct SecuredEnsemble {
     /// The organization in every certificate's subject, as in `CN=app,O=orders`.
     let name: String
     /// The two CAs. They are separate because a client's certificate must not grant access to the
-    /// ports between members.
+    /// quorum and election ports.
     private(set) var authorities: [EnsembleCA]
 
     static let administrator = "admin"
@@ -66,7 +66,8 @@ struct SecuredEnsemble {
 
     func subject(of client: String) -> String { "CN=\(client),O=\(name)" }
 
-    /// The node that a client owns under a closed root; the administrator needs none.
+    /// The node that a client owns if the root is closed; nil for the administrator, who needs
+    /// none, and for the reserved name `zookeeper`.
     static func subtree(of client: String) -> String? {
         [administrator, "zookeeper"].contains(client) ? nil : "/\(client)"
     }
@@ -89,7 +90,7 @@ struct SecuredEnsemble {
         let request = CertificateRequest(server.host, hosts: server.clientNames, roles: [.server])
         folder.add("\(prefix)server.pem", try self[.clients].issuer.issue(request), isSecret: true)
         if isMember {
-            // Members call each other, so each is client and server.
+            // Members connect to each other, so each acts as both TLS client and TLS server.
             let both = CertificateRequest(
                 server.host, hosts: server.memberNames, roles: [.server, .client])
             folder.add("\(prefix)member.pem", try self[.members].issuer.issue(both), isSecret: true)
@@ -120,7 +121,7 @@ struct SecuredEnsemble {
 
     static func folder(ofClient name: String) -> String { "\(clientsFolder)/\(name)" }
 
-    /// The files with which the administrator connects.
+    /// The TLS settings for connecting as the administrator.
     var administratorSettings: TLSSettings {
         let folder = "\(path)/\(Self.folder(ofClient: Self.administrator))"
         var settings = TLSSettings()
@@ -138,7 +139,8 @@ struct SecuredEnsemble {
         }
     }
 
-    /// Takes revoked servers out of the connect string, where the doctor would report them as down forever.
+    /// Removes revoked servers from the connect string. Otherwise `aviary doctor` would keep
+    /// reporting them as down.
     ///
     /// - Parameter readmitted: the folders of servers that were revoked, and have been renewed.
     func updateConnectString(readmitted: [String] = []) throws {

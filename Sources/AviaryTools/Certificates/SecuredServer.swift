@@ -4,7 +4,7 @@ import AviaryTLS
 import NIOCore
 import Zab
 
-/// A server of an ensemble that `aviary init` makes, or makes certificates for.
+/// A server that `aviary init` configures, or issues certificates for.
 struct SecuredServer: Sendable, Hashable {
     let id: Int64
     let host: String
@@ -27,7 +27,8 @@ struct SecuredServer: Sendable, Hashable {
     static let firstSecurePort = EncryptionConfiguration.usualSecurePort
     private static let firstQuorumPort = 2888
 
-    /// All ports of a server move by the same offset.
+    /// Derives a server's secure client port from its quorum port. All ports of a server have the
+    /// same offset from their defaults.
     static func securePort(besideQuorumPort port: Int) -> Int {
         port - firstQuorumPort + firstSecurePort
     }
@@ -107,7 +108,8 @@ struct ServerNames {
 
     private mutating func add(_ host: String, id: Int64, otherNames: [String]) {
         let isLocal = HostText.isLoopback(canonical: HostText.canonical(host))
-        // Addresses of one machine share its ports.
+        // Servers on the same machine need different ports. All loopback addresses count as one
+        // machine.
         let neighbours = (present + servers).filter { $0.host == host || (isLocal && $0.isLocal) }
         let same = (present + servers).filter { $0.host == host }.count
         var others = otherNames

@@ -33,7 +33,8 @@ struct ServerFolder {
 
     var layout: ServerLayout { ServerLayout(settings) }
 
-    /// A `zoo.cfg` with the paths that its TLS files have here, instead of those on the server.
+    /// Rewrites the TLS file paths in a `zoo.cfg` to point to this local folder instead of the
+    /// server's machine.
     func relocating(_ text: String) -> String {
         let place = layout.place
         return PropertiesText.rewriting(text) { key, lines in

@@ -31,14 +31,15 @@ struct ServerLayout {
     /// Whether the server runs straight from its folder in the ensemble's directory.
     func runsInPlace(_ server: SecuredServer) -> Bool { place.isEmpty && server.isLocal }
 
-    /// Servers on one machine cannot have the same absolute directory for their data or logs.
+    /// Checks that the servers can all use this layout: servers on the same machine cannot share an
+    /// absolute data or log directory.
     func checkIsShared(by servers: [SecuredServer]) throws(UsageError) {
         guard let path = dataDirectory ?? logDirectory, Set(servers.map(\.portOffset)).count > 1
         else { return }
         throw UsageError("servers on one machine cannot share \(path); give each a host of its own")
     }
 
-    /// The directory to copy a folder to, for a shell.
+    /// The directory on the server to copy its folder to, quoted for a shell.
     func target(in ensemble: String) -> String {
         Words.forShell(place.isEmpty ? ensemble : String(place.dropLast(place.count > 1 ? 1 : 0)))
     }

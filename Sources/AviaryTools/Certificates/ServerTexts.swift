@@ -9,7 +9,8 @@ struct ServerTexts {
     /// The applications' nodes with their owners, as in `/app:CN=app,O=orders`; nil if the root
     /// stays open.
     let subtrees: [String]?
-    /// The metrics port for a remote Prometheus, set on the first server of each machine.
+    /// The metrics port for a remote Prometheus. It applies to the first server on each machine;
+    /// further servers add their port offset.
     let metricsPort: Int?
 
     var isMember: Bool { all.count > 1 }

@@ -30,7 +30,8 @@ struct ChartBootstrapCommand: AsyncParsableCommand {
     private static let pollInterval = Duration.milliseconds(500)
 
     func run() async throws {
-        // A container's first process ignores the signals that it does not handle.
+        // As PID 1 of its container, this process would ignore any signal for which it has no
+        // handler.
         let signals = await UnixSignalsSequence(trapping: .sigterm, .sigint)
         let listener = Task { for await _ in signals { OwnProcess.exit(1) } }
         defer { listener.cancel() }
@@ -49,9 +50,10 @@ struct ChartBootstrapCommand: AsyncParsableCommand {
         }
     }
 
-    /// Reads the ConfigMap each time, since an upgrade may change it meanwhile.
+    /// Makes one attempt to bootstrap. It rereads the ConfigMap each time, since an upgrade may
+    /// change it.
     ///
-    /// - Returns: what the pod has to wait for; nil if the server may start.
+    /// - Returns: a message that says what the pod is waiting for; nil if the server may start.
     private func attempt(_ volume: PodVolume) async throws -> String? {
         if try volume.hasData() { return try yield(to: "pod 0") }
         let others = try PodList(configMap: ensemble).members.dropFirst().map(\.host)

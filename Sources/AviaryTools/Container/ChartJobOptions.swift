@@ -4,7 +4,7 @@ import AviarySystem
 import AviaryWire
 import Zab
 
-/// How the chart's hooks and its test reach the ensemble.
+/// The options with which the Helm chart's hooks and its test connect to the ensemble.
 struct ChartJobOptions: ParsableArguments {
     @Option(help: ArgumentHelp("How long to keep trying.", valueName: "duration"))
     var timeout = SecondsArgument(240)
@@ -24,10 +24,10 @@ struct ChartJobOptions: ParsableArguments {
         try SuperuserAccess(passwordFile: passwordFile).connection(to: members.map(\.host))
     }
 
-    /// Pods start and restart while a hook runs, so every failure but a `ContainerError` may be
-    /// transient.
+    /// Retries `body` until the timeout. Pods start and restart while a hook runs, so any failure
+    /// other than a `ContainerError` or an exit code may be transient.
     ///
-    /// - Parameter limit: shortens the timeout.
+    /// - Parameter limit: an upper bound on the timeout.
     func retrying(
         within limit: Duration? = nil, _ body: (_ remaining: Duration) async throws -> Void
     ) async throws {
@@ -46,10 +46,11 @@ struct ChartJobOptions: ParsableArguments {
         }
     }
 
-    /// Brings the ensemble to the members that `target` derives from the current ones. If the pods
-    /// have agents, which would undo that, it only waits until `check` passes.
+    /// Reconfigures the ensemble to the members that `target` computes from the current members. If
+    /// the pods have agents, the agents would undo such a change, so this method then only waits
+    /// until `check` passes.
     ///
-    /// - Parameter current: the pods that run now.
+    /// - Parameter current: the pods that are currently running.
     func reconfigure(
         _ current: PodList,
         to target: (EnsembleConfiguration) throws -> [EnsembleConfiguration.Member],

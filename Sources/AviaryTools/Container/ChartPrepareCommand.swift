@@ -26,7 +26,7 @@ struct ChartPrepareCommand: AsyncParsableCommand {
 
     @OptionGroup var job: ChartJobOptions
 
-    /// How long a pod that is restarting may take before the upgrade is refused.
+    /// How long to wait for a restarting pod before refusing the upgrade.
     private static let restartLimit = Duration.seconds(30)
 
     private var isForced: Bool { Environment["AVIARY_FORCE"] == "true" }
@@ -53,7 +53,8 @@ struct ChartPrepareCommand: AsyncParsableCommand {
     }
 
     private func checkSettings(_ pods: PodList) throws {
-        // The pods get their JAAS file from secrets, which this upgrade may be about to create.
+        // Use a placeholder for the JAAS file: the pods get the real one from secrets that may not
+        // exist until this upgrade creates them.
         let fixed =
             ["dataDir=/data", "\(ContainerSecurity.jaasKey)=zoo_jaas.conf"]
             + PodVolume.fixedSettings
@@ -62,7 +63,7 @@ struct ChartPrepareCommand: AsyncParsableCommand {
             separator: "\n")
         let id = "\(pods.members[0].id)"
         let (_, warnings) = try ZooCfg.parse(text, file: "config") { _ in id }
-        // A server only warns of a misspelled key.
+        // A server would only warn about a misspelled key, so treat that warning as an error here.
         if let warning = warnings.first(where: { $0.message.hasPrefix("is not a key") }) {
             throw ContainerError(warning.description)
         }

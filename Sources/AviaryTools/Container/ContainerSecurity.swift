@@ -1,7 +1,8 @@
 import AviaryConfiguration
 import AviaryWire
 
-/// The keys and the JAAS file for a container's variables about TLS and passwords.
+/// The `zoo.cfg` settings and the JAAS file that are derived from a container's TLS and password
+/// variables.
 struct ContainerSecurity {
     private(set) var settings: [String: String] = [:]
     /// The JAAS file's text; empty if nobody logs in by SASL.
@@ -85,7 +86,8 @@ struct ContainerSecurity {
     }
 
     private mutating func readClientLogins(_ variables: inout ContainerVariables) throws {
-        // These two are the login of Bitnami's zkCli.sh.
+        // These two variables are the credentials for Bitnami's zkCli.sh; the server does not use
+        // them.
         variables.skip(["ZOO_CLIENT_USER", "ZOO_CLIENT_PASSWORD"])
         guard try variables.flag("ZOO_ENABLE_AUTH") == true else {
             try variables.skip(

@@ -6,7 +6,7 @@ import AviaryConfiguration
 struct ContainerSettings {
     /// The lines of the `zoo.cfg`, in order. The last value of a key wins.
     private var lines: [String] = []
-    /// The keys that protect the server, which an existing `zoo.cfg` must have too.
+    /// The security settings. An existing `zoo.cfg` must contain them too.
     private(set) var security = ContainerSecurity()
     /// The variables that hold lines of `zoo.cfg`, in the order in which they apply.
     private(set) var extras: [(variable: String, text: String)] = []
@@ -15,7 +15,8 @@ struct ContainerSettings {
 
     var text: String { lines.map { $0 + "\n" }.joined() }
 
-    /// Marks a generated file, whose superuser is updated at each start.
+    /// The comment that marks a generated `zoo.cfg`. The `superDigest` in such a file is updated at
+    /// each start.
     static let superuserComment =
         "# The superDigest follows \(ContainerSecurity.superuserVariable) while this line is here."
 
@@ -80,7 +81,8 @@ struct ContainerSettings {
         extras = try Self.extras(&variables)
         let extra = extras.map(\.text)
         let overrides = try ZooCfg.values(of: extra.joined(separator: "\n"), file: "AVIARY_CONFIG")
-        // The server would warn of each default that is overridden.
+        // Drop the defaults that the extra lines override, because the server would warn about each
+        // duplicate key.
         settings = settings.filter { overrides[$0.key] == nil || defaults[$0.key] != $0.value }
         security = try ContainerSecurity(
             &variables, jaasFile: jaasFile,
@@ -115,7 +117,8 @@ struct ContainerSettings {
         }
     }
 
-    /// The official image has `server.1=host:2888:3888;2181`, Bitnami's `host:2888:3888` or `host:2888:3888::1`.
+    /// Converts `ZOO_SERVERS` to `server.N` lines. The official image's format is
+    /// `server.1=host:2888:3888;2181`; Bitnami's is `host:2888:3888` or `host:2888:3888::1`.
     private static func servers(
         _ variables: inout ContainerVariables, isBitnami: Bool, _ settings: inout [String: String]
     ) throws -> [String] {

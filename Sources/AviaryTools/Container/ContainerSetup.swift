@@ -19,7 +19,7 @@ struct ContainerPaths: ParsableArguments {
     @Option(help: ArgumentHelp("The dataLogDir, if there is one.", valueName: "directory"))
     var logDir: String?
 
-    /// Where the `zoo.cfg` is generated on a read-only file system.
+    /// The path of the generated `zoo.cfg` if the configuration directory is read-only.
     var fallbackConfig: String { "\(dataDir)/zoo.cfg" }
 }
 
@@ -50,7 +50,8 @@ package struct ContainerSetup: ParsableArguments {
         }
     }
 
-    /// The agent of a pod; nil outside the Helm chart, and in its earlier versions.
+    /// The pod's agent; nil if the container is not run by the Helm chart, or is run by an earlier
+    /// version of the chart.
     ///
     /// - Throws: an exit code, after printing the reason.
     package func agent() throws -> PodAgent? {
@@ -79,7 +80,8 @@ package struct ContainerSetup: ParsableArguments {
         let text = isKept ? try FileText.read(config) ?? "" : settings.text
         let values = try ZooCfg.values(of: text, file: config)
         if isKept { try KeptConfiguration(path: config, text: text).reconcile(with: settings) }
-        // A refused id leaves no file behind that would override the corrected variables.
+        // Check the id before writing `zoo.cfg`. If the id is rejected, a leftover file would
+        // override the corrected variables at the next start.
         try writeID(ofPod: try pods?.own().id.description, variable: settings.serverID, values)
         if !isKept {
             try Self.write(text, to: config, isSecret: !settings.security.settings.isEmpty)
@@ -117,7 +119,7 @@ package struct ContainerSetup: ParsableArguments {
         }
     }
 
-    /// Creates the file's directory too.
+    /// Writes a file, creating its directory if necessary.
     private static func write(_ text: String, to path: String, isSecret: Bool) throws(StorageError)
     {
         _ = try PosixFiles(directory: directory(of: path))
@@ -128,7 +130,7 @@ package struct ContainerSetup: ParsableArguments {
         path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
     }
 
-    /// The directory of the `zoo.cfg`, or else the data directory.
+    /// The directory of the `zoo.cfg` if it is writable; otherwise the data directory.
     private var writableDirectory: String {
         let directory = Self.directory(of: paths.config)
         let probe = "\(directory)/.writable"
@@ -138,7 +140,7 @@ package struct ContainerSetup: ParsableArguments {
         return directory
     }
 
-    /// A standalone server may have any id.
+    /// Checks that the id belongs to a listed member. A standalone server may have any id.
     private static func checkIsListed(_ id: String, in values: [String: String]) throws {
         let prefix = "server."
         let ids = values.keys.filter { $0.hasPrefix(prefix) }

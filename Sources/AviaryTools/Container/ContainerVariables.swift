@@ -23,7 +23,8 @@ struct ContainerVariables {
     /// Warnings about variables that are set without their enabling variable.
     private(set) var warnings: [String] = []
 
-    /// Parts of the name of a variable that must not be ignored.
+    /// Substrings that mark a variable as security-related. An unsupported variable whose name
+    /// contains one of them is an error.
     private static let securityTerms = [
         "TLS", "SSL", "AUTH", "SASL", "JAAS", "KERBEROS", "KRB", "KEYTAB", "PASSWORD", "ACL",
         "FIPS", "SECUR",
@@ -59,7 +60,8 @@ struct ContainerVariables {
         try (text(name) ?? "").split { $0 == "," || $0 == ";" || $0.isWhitespace }.map(String.init)
     }
 
-    /// Marks variables as known that have no effect with the other settings.
+    /// Marks variables as read, so that they are not reported as unsupported although they have no
+    /// effect.
     mutating func skip(_ names: [String]) {
         consulted.formUnion(names + names.map { "\($0)_FILE" })
     }

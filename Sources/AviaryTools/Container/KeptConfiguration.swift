@@ -2,7 +2,8 @@ import AviaryConfiguration
 import AviaryStorage
 import AviarySystem
 
-/// A container's existing `zoo.cfg`. Variables do not change it, so they must not promise more protection than it has.
+/// A container's existing `zoo.cfg`. It takes precedence over environment variables, so the
+/// variables must not request security settings that the file lacks.
 struct KeptConfiguration {
     private let path: String
     private let lines: [Substring]
@@ -14,14 +15,16 @@ struct KeptConfiguration {
         values = try Self.values(of: text, file: path)
     }
 
-    /// Refuses security settings that the file lacks, and warns of other lines that are ignored.
-    /// Only the superuser of a generated file is updated, so that its password can be rotated.
+    /// Throws if the variables request security settings that the file lacks, and warns about other
+    /// settings that are ignored. The only setting that is updated is the `superDigest` of a
+    /// generated file, so that the superuser's password can be rotated.
     func reconcile(with settings: ContainerSettings) throws {
         let wanted = try Self.values(of: settings.text, file: "the variables")
         let (superuser, algorithm) = (
             ContainerSecurity.superuserKey, ContainerSecurity.algorithmKey
         )
-        // The file may keep its stores and their passwords elsewhere.
+        // Ignore the key store and trust store settings: the file may use other locations and
+        // passwords.
         let differing = settings.security.settings.keys.sorted()
             .filter { !$0.contains("Store.") && values[$0] != wanted[$0] }
         let ownsSuperuser =
@@ -49,7 +52,7 @@ struct KeptConfiguration {
             if protects, values[key] == nil || variable != "ZOO_CFG_EXTRA" {
                 throw refusal(variable, key)
             }
-            // An unknown key may be part of a password.
+            // Do not print an unknown key, because it may be a fragment of a password.
             let name = ConfigurationKey.named(key) == nil ? "a line" : key
             writeToStandardError(
                 "aviary: \(name) in \(variable) is ignored, because \(path) exists\n")

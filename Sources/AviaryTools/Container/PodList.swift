@@ -6,7 +6,8 @@ import Zab
 struct PodList: Sendable {
     let members: [EnsembleConfiguration.Member]
 
-    /// The chart fixes its ports, because the members' lines are stored with the data.
+    /// The chart's ports are not configurable, because the members' `server.N` lines are stored
+    /// with the data.
     static let clientPort = 2181
     static let secureClientPort = 3181
     static let metricsPort = 9141

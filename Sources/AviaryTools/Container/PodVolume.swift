@@ -12,8 +12,8 @@ struct PodVolume {
     let dataDir: String
     private let logDir: String
 
-    /// The files of a member that has never had a leader. A member that has had a leader also has a
-    /// lineage file.
+    /// The files that a member has even if it has never had a leader, and that therefore do not
+    /// count as data. A member that has had a leader also has a `lineage` file.
     private static let filesWithoutData = [
         "snapshot.0", "acceptedEpoch", "currentEpoch", "member", StoredMembership.name,
         RecoveringFile.name, HistoryFile.name,
@@ -26,7 +26,8 @@ struct PodVolume {
 
     private var snapshots: String { "\(dataDir)/\(Recovery.versionDirectory)" }
 
-    /// Whether the volume has data. Damaged data counts, and so does a log without its snapshots.
+    /// Whether the volume has data. Damaged data counts as data, and so does a log without
+    /// snapshots.
     func hasData() throws(StorageError) -> Bool {
         for directory in [snapshots, "\(logDir)/\(Recovery.versionDirectory)"]
         where FileKind(directory) != .absent {
@@ -36,11 +37,12 @@ struct PodVolume {
         return false
     }
 
-    /// The lines of a pod's `zoo.cfg` about the members.
+    /// The membership lines of a pod's `zoo.cfg`.
     ///
-    /// A volume with data keeps the members that it knows, which only a reconfiguration changes. With the chart's
-    /// list, a pod that restarts during an upgrade would count other voters than its peers do. On any other volume
-    /// the chart's list is current, and members from before a `set-aside` or `restore` must not overrule it.
+    /// A volume with data keeps its stored membership, which only a reconfiguration changes. If it
+    /// used the chart's list instead, a pod that restarts during an upgrade would disagree with its
+    /// peers about the voters. On a volume without data the chart's list applies, and a membership
+    /// from before a `set-aside` or `restore` must not override it.
     func memberSettings(_ pods: PodList) throws -> [String] {
         try FormerMembersFile(in: dataDir).forget()
         var members = pods.members
@@ -62,8 +64,8 @@ struct PodVolume {
         return members.map { "server.\($0.id)=\($0.text)" } + Self.fixedSettings
     }
 
-    /// No server bootstraps an ensemble by itself: `aviary container bootstrap` does so by giving
-    /// pod 0 data.
+    /// Settings that prevent a server from bootstrapping an ensemble by itself. Instead,
+    /// `aviary container bootstrap` does that by creating pod 0's initial data.
     static let fixedSettings = ["joinOnly=true", "reconfigEnabled=true", "standaloneEnabled=false"]
 
     /// Starts a new history, from an empty tree or a backup. The volume must have no data.

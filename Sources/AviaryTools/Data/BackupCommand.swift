@@ -174,7 +174,8 @@ package struct BackupCommand: AsyncParsableCommand {
         return Result(snapshots: [(name, size)], notes: recovery.notes, tree: tree.snapshot)
     }
 
-    /// A backup has every node, whatever its ACL, so only its owner may read it.
+    /// Creates the backup's directory. A backup contains every node regardless of its ACL, so only
+    /// the directory's owner may read it.
     private func create(_ target: NewDirectory) throws(StorageError) -> PosixFiles {
         var copy = try PosixFiles(directory: "\(target.temporaryPath)/\(Recovery.versionDirectory)")
         copy.creationMode = 0o600

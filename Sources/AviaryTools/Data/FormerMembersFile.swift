@@ -19,11 +19,11 @@ struct FormerMembersFile {
         return try FormerMembers(in: PosixFiles(reading: dataDir))?.members
     }
 
-    /// The members that a server with these snapshots last knew.
+    /// The latest membership known to the server that owns these snapshot files.
     ///
-    /// A server that started with the former members stores them as a first version, which
-    /// overrules no `zoo.cfg`. Only the former members file shows that the list comes from a
-    /// reconfiguration.
+    /// A server that started from the former members stores them as an initial version, which does
+    /// not override a `zoo.cfg`. In that case the former members are returned, since only their
+    /// file shows that the list comes from a reconfiguration.
     func latest(with files: borrowing some FileSystem & ~Copyable) throws(StorageError)
         -> StoredMembership?
     {

@@ -3,7 +3,7 @@ import AviaryStorage
 import AviaryText
 import AviaryWire
 
-/// Prints what a check of logs found.
+/// Verifies transaction logs, and prints the findings.
 struct LogVerification {
     let output: Output
     let isJSON: Bool

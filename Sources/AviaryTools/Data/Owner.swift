@@ -1,7 +1,8 @@
 import AviaryStorage
 import AviarySystem
 
-/// The owner of a server's directory, who must also own what a tool run by root writes there.
+/// The owner of a server's directory. Files that a tool writes there as root must be given to this
+/// owner.
 struct Owner {
     private var status: FileStatus?
     /// The path and those of its ancestors that do not exist yet, innermost first.
@@ -19,8 +20,8 @@ struct Owner {
         status = try? Files.status(of: path)
     }
 
-    /// Changes the owner of files that root has created. Only root can do that, so other users'
-    /// files keep their owner.
+    /// Gives root-owned files to this owner. Only root can change ownership, so files that other
+    /// users have created are left as they are.
     func take(_ paths: [String]) throws(StorageError) {
         guard let status else { return }
         for path in paths {

@@ -11,7 +11,7 @@ typealias ServerFiles = ReadOnlyFiles<PosixFiles>
 
 /// The file or directory that a path on the command line names.
 struct Place: Hashable {
-    /// The directory of the files themselves, as in `/var/lib/aviary/version-2`.
+    /// The directory that directly contains the files, as in `/var/lib/aviary/version-2`.
     let directory: String
     /// The file's name; nil if the path names a directory.
     let file: String?
@@ -75,11 +75,11 @@ extension Recovery.Settings {
 /// A zxid or a session id: a decimal number, a hexadecimal one with `0x` or with letters, or a file's name.
 struct IDArgument: ExpressibleByArgument {
     let value: Int64
-    /// Digits that were read as decimal, and mean another number in hexadecimal.
+    /// The argument, if it was read as decimal but would be a different number in hexadecimal.
     private var ambiguousDigits: String?
 
     init?(argument: String) {
-        // Java prints the sessions of servers above 127 as negative numbers.
+        // Java prints session ids as negative numbers if the server id is above 127.
         if let decimal = Int64(argument) ?? UInt64(argument).map(Int64.init(bitPattern:)) {
             value = decimal
             if !(0...9).contains(decimal) { ambiguousDigits = argument }
@@ -99,7 +99,8 @@ struct IDArgument: ExpressibleByArgument {
         return names.first { text.hasPrefix($0) }.map { String(text.dropFirst($0.count)) } ?? text
     }
 
-    /// Says on standard error how digits were read: they may have been copied from a file's name.
+    /// Reports on standard error that ambiguous digits were read as decimal. They may have been
+    /// copied from a file name, where they are hexadecimal.
     func mentionRadix(_ option: String) {
         guard let digits = ambiguousDigits else { return }
         let mayBeHexadecimal = digits.first?.isNumber == true && UInt64(digits, radix: 16) != nil
@@ -152,7 +153,8 @@ struct TimeArgument: ExpressibleByArgument {
 struct PathArgument {
     let path: Path
 
-    /// An option's `transform`, which unlike `ExpressibleByArgument` can say what is wrong.
+    /// Used as an option's `transform`, which, unlike `ExpressibleByArgument`, can throw a specific
+    /// error message.
     init(_ argument: String) throws {
         path = Path([UInt8](argument.utf8))
         if path.isValid { return }

@@ -9,25 +9,27 @@ import NIOCore
 import NIOPosix
 import Zab
 
-/// Forces a membership of one voter on a stopped member, whose directory it keeps locked.
+/// Forces a stopped member to become the only voter, and keeps its directory locked while doing so.
 ///
-/// The new membership's version is in an epoch above any that the lost members can have reached. So
-/// neither their membership nor an old `zoo.cfg` overrules it, and clients that have seen their
-/// transactions are not turned away. A new history id separates the survivor from the lost members,
-/// should they return.
+/// The new membership's version is in a higher epoch than the lost members can have reached. So
+/// neither their membership nor an old `zoo.cfg` overrides it, and clients that have seen their
+/// transactions are not rejected. A new history id keeps the lost members from joining the survivor
+/// if they return.
 struct QuorumRecovery: ~Copyable {
     let survivor: EnsembleConfiguration.Member
     /// All other members, including the members of an uncommitted reconfiguration.
     let others: [EnsembleConfiguration.Member]
     let lastZxid: Zxid
-    /// Lines that `zoo.cfg` needs for a single voter to stay an ensemble and to grow again.
+    /// The lines that `zoo.cfg` needs so that a single voter runs in quorum mode, and members can
+    /// be added again.
     let missingSettings: [String]
     /// The salvage report; nil if the member's data is intact.
     let salvaged: SurvivorSalvage.Report?
 
     private let lock: DirectoryLock
     private let zooCfg: String
-    /// The `version-2` for snapshots. After a lost `dataDir`, only the salvage creates it.
+    /// The `version-2` directory for snapshots. If the `dataDir` was lost, it exists only after the
+    /// salvage.
     private let directory: String
     private let membership: StoredMembership
     private let recovered: QuorumPeer.Recovered
@@ -38,7 +40,8 @@ struct QuorumRecovery: ~Copyable {
 
     /// Plans the recovery, without changing any file.
     ///
-    /// - Parameter salvages: whether the operator accepts a member that may lack what it has acknowledged.
+    /// - Parameter salvages: whether the operator accepts a member that may lack transactions that
+    ///   it has acknowledged.
     init(_ zooCfg: String, salvages: Bool) throws(StorageError) {
         let directories = try ServerDirectories(zooCfg, logDir: nil)
         guard let configuration = directories.configuration, configuration.ensemble != nil
@@ -83,7 +86,7 @@ struct QuorumRecovery: ~Copyable {
 
     var isNeeded: Bool { !others.isEmpty || salvaged != nil }
 
-    /// Why the member may lack something that it has acknowledged; nil if nothing can be missing.
+    /// Why the member may lack transactions that it has acknowledged; nil if none can be missing.
     ///
     /// - Throws: `missing` if the member has no data, and no sign of ever having had any.
     private static func flaw(
@@ -132,7 +135,8 @@ struct QuorumRecovery: ~Copyable {
         }
     }
 
-    /// A running member always listens on its election port, with or without TLS or a quorum.
+    /// Throws if another member is running. It probes the election port, on which a running member
+    /// always listens, with or without TLS or a quorum.
     func checkThatOthersAreDown() async throws(StorageError) {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let probes = others.flatMap { member in
@@ -165,7 +169,8 @@ struct QuorumRecovery: ~Copyable {
             named: nil, after: known, atMilliseconds: Clock.wallMilliseconds)
         let owner = Owner(of: directory)
         try EpochFiles.save(accepted: epoch, current: current, in: &files)
-        // A history id without a lineage would look like a lost file.
+        // Write a lineage file if there is none: with a history id but no lineage file, the server
+        // would conclude that the file was lost.
         if try LineageFile.load(last: lastZxid, in: files) == nil {
             try LineageFile.save(LogSummary(last: lastZxid, committed: lastZxid), in: &files)
         }

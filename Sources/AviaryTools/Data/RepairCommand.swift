@@ -112,7 +112,8 @@ struct RepairCommand: ParsableCommand {
         }
     }
 
-    /// A member that truncated its log would vote without transactions that it has acknowledged.
+    /// Throws for a member of an ensemble: after truncating its log, it would vote without
+    /// transactions that it has acknowledged.
     private func requireStandalone(_ directories: ServerDirectories) throws(StorageError) {
         let files = try PosixFiles(reading: try directories.snapshots())
         guard let configuration = directories.configuration else {

@@ -169,7 +169,8 @@ package struct RestoreCommand: ParsableCommand {
         return members
     }
 
-    /// Logs that are left in a dataLogDir would not belong to the restored state.
+    /// Checks that the target has no data. That includes its dataLogDir, because leftover logs
+    /// would not match the restored state.
     private func emptyTarget() throws(StorageError) -> ServerDirectories {
         let target = try ServerDirectories(newDir, logDir: nil)
         let inner = Recovery.versionDirectory

@@ -30,8 +30,8 @@ struct RestorePoint: ParsableArguments {
         toZxid.map { .zxid($0.zxid) } ?? toTime.map { .time($0.milliseconds) } ?? .end
     }
 
-    /// Builds the tree of this point. If that is the final tree and it lacks the subtree, the error
-    /// says how to choose an earlier one.
+    /// Builds the tree as of this point. If no point was given and the latest tree lacks the
+    /// subtree, the error explains how to choose an earlier point.
     func prepare<Source: FileSystem & ~Copyable>(
         _ restoration: inout Restoration, snapshots: borrowing Source, logs: borrowing Source
     ) throws(StorageError) -> DataTree {
@@ -59,8 +59,8 @@ struct RestorePoint: ParsableArguments {
         in directory: String
     ) throws(StorageError) {
         guard let asked = toTime?.milliseconds else { return }
-        // A backup writes its marker last. A server removes the marker, so unmarked files are
-        // current.
+        // A backup writes its marker file last, so the marker's modification time is the time of
+        // the backup. A server removes the marker, so files without one are treated as current.
         let taken = (try? Files.status(of: "\(directory)/\(SelfContainedMark.name)"))?.modified
         let end = ((taken ?? Clock.now.wallMilliseconds / 1000) + 1) * 1000
         let isAtEnd = (try? SelfContainedMark.check(last, in: snapshots)) != nil

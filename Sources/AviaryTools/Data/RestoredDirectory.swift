@@ -15,7 +15,8 @@ struct RestoredDirectory {
         dataDir = String(snapshots.dropLast(Recovery.versionDirectory.count + 1))
     }
 
-    /// An epoch above all that clients can have seen from the source, or from data set aside here.
+    /// Chooses an epoch higher than any that clients may have seen, in the restore source or in
+    /// this directory's set-aside data.
     func chooseEpoch(
         named: Int64?, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
     ) throws(StorageError) -> Int64 {
@@ -26,8 +27,8 @@ struct RestoredDirectory {
             named: named, after: known, atMilliseconds: Clock.wallMilliseconds)
     }
 
-    /// Fills `version-2` under another name first, so that a server never starts on half of it. The
-    /// files get the owner of the directory that they go into.
+    /// Builds `version-2` under a temporary name, so that a server never starts on a partly written
+    /// directory. The files are given the owner of the destination directory.
     ///
     /// - Parameter clearDirectory: called once the new files are verified, before they are renamed
     ///   into place.
@@ -61,7 +62,8 @@ struct RestoredDirectory {
         }
     }
 
-    /// Sets the files aside once their replacement is verified.
+    /// Writes the tree in place of the existing files, which are set aside once the new files are
+    /// verified.
     func write(
         _ tree: borrowing DataTree, epoch: Int64, inPlaceOf files: borrowing ServerFiles,
         _ aside: SetAside

@@ -4,8 +4,9 @@ import AviaryStorage
 import AviaryWire
 import Zab
 
-/// The members that a restored server starts with. Its `zoo.cfg` may predate a reconfiguration, and
-/// the restored tree's own list is ignored in a new history.
+/// The members that a restored server starts with. The server's `zoo.cfg` may predate a
+/// reconfiguration, and the restored tree's `/zookeeper/config` is ignored when the restore begins
+/// a new history.
 struct RestoredMembers {
     /// The members; nil for a standalone server, or if they depend only on a `zoo.cfg` that was not
     /// given.
@@ -16,15 +17,15 @@ struct RestoredMembers {
 
     private let file: FormerMembersFile
     private let forgets: Bool
-    /// The backup's list, if it is to become the former members.
+    /// The backup's membership, if it is to be written to the former members file.
     private var adopted: StoredMembership?
 
     /// Determines the members, without changing any file.
     ///
     /// - Parameters:
-    ///   - stored: the backup's file `membership`.
+    ///   - stored: the backup's `membership` file.
     ///   - logged: the backup's `/zookeeper/config`.
-    ///   - forgets: whether only the `zoo.cfg` counts.
+    ///   - forgets: whether to ignore everything but the `zoo.cfg`.
     init(
         _ target: ServerDirectories, stored: StoredMembership?, logged: EnsembleConfiguration?,
         forgets: Bool
@@ -33,7 +34,8 @@ struct RestoredMembers {
         self.forgets = forgets
         members = target.configuration?.ensemble
         if forgets || target.configuration != nil && members == nil { return }
-        // A list without a version was never an ensemble's: its server had no leader.
+        // Ignore a list without a version: the server that stored it had no leader, so no ensemble
+        // ever committed it.
         let kept = try file.read().flatMap { $0.committed.version > .zero ? $0 : nil }
         let list = kept ?? stored ?? logged.map { Self.list(of: $0, for: target.configuration) }
         guard let list else { return }
@@ -53,7 +55,8 @@ struct RestoredMembers {
         }
     }
 
-    /// With `--keep-zxid` the tree's own list still counts, as in any start of a member.
+    /// With `--keep-zxid`, applies the tree's `/zookeeper/config`, as a member does at any normal
+    /// startup.
     mutating func continueHistory(
         logged: EnsembleConfiguration?, for configuration: ServerConfiguration?
     ) {
@@ -79,9 +82,10 @@ struct RestoredMembers {
         if !isKept { adopted = list }
     }
 
-    /// A tree does not record earlier addresses. The addresses in the `zoo.cfg` count as earlier
-    /// ones only if that file looks like an earlier list of the same ensemble: this server has
-    /// stayed, no server has moved, and every other server has an id below the newest member's.
+    /// Builds a stored membership from the tree's member list, which does not record earlier
+    /// addresses. The addresses in the `zoo.cfg` are recorded as earlier ones only if that file
+    /// looks like an older list of the same ensemble: this server is still a member, no server has
+    /// changed its address, and every removed server has an id below the highest current id.
     private static func list(
         of logged: EnsembleConfiguration, for configuration: ServerConfiguration?
     ) -> StoredMembership {

@@ -8,9 +8,9 @@ struct ServerDirectories {
     let logDir: String
     /// The server's configuration; nil if a directory was named instead of a `zoo.cfg`.
     let configuration: ServerConfiguration?
-    /// Whether a `zoo.cfg` or the operator has said where the log is.
+    /// Whether the log directory was specified, by a `zoo.cfg` or by the operator.
     let isLogDirStated: Bool
-    /// Whether the `zoo.cfg` has named `logDir`.
+    /// Whether `logDir` comes from the `zoo.cfg`.
     private let isLogDirConfigured: Bool
 
     /// - Parameter path: a `zoo.cfg`, a `dataDir`, or the `version-2` in it.
@@ -37,12 +37,12 @@ struct ServerDirectories {
         }
     }
 
-    /// The directory that holds the snapshots themselves.
+    /// The directory that directly contains the snapshots.
     func snapshots() throws(StorageError) -> String {
         configuration == nil ? try Place.directory(dataDir) : try configured(dataDir)
     }
 
-    /// The directory that holds the logs themselves.
+    /// The directory that directly contains the logs.
     func logs() throws(StorageError) -> String {
         isLogDirConfigured ? try configured(logDir) : try Place.directory(logDir)
     }
@@ -57,8 +57,9 @@ struct ServerDirectories {
         return dataDir.hasPrefix("/") ? "/" + parent : parent.isEmpty ? "." : parent
     }
 
-    /// A server reads only `version-2`. If that is missing, the parent directory stands in for an
-    /// empty `version-2`.
+    /// Resolves a directory from the `zoo.cfg` to its `version-2`, which is all that a server
+    /// reads. If `version-2` is missing, the directory itself is returned, and treated as an empty
+    /// `version-2`.
     private func configured(_ directory: String) throws(StorageError) -> String {
         try configuration?.checkForMisplacedFiles()
         let found = try Place.directory(directory)
@@ -68,17 +69,19 @@ struct ServerDirectories {
         return found
     }
 
-    /// Fails if there are snapshots, and the transaction log may be somewhere else.
+    /// Fails if there are snapshots but no transaction log, and the log may be in another
+    /// directory.
     ///
-    /// Without a log, a `dataDir` looks the same whether the server has logged nothing yet or logs
-    /// elsewhere. Only its `zoo.cfg` or the operator can say which.
+    /// A `dataDir` without a log looks the same whether the server has logged nothing yet or keeps
+    /// its log elsewhere. Only the `zoo.cfg` or the operator can settle that.
     func requireLog() throws(StorageError) {
         let files = try PosixFiles(reading: try snapshots())
         let logFiles = try PosixFiles(reading: try logs())
         guard try LogFile.names(in: logFiles).isEmpty, try !SnapshotFile.all(in: files).isEmpty,
             try !SelfContainedMark.exists(in: files)
         else { return }
-        // An empty mount point has no such directory.
+        // A log directory that a server has used has a `version-2`. A mount point whose disk is not
+        // mounted has none.
         let isInUse = logFiles.directory.hasSuffix("/\(Recovery.versionDirectory)")
         if isLogDirStated && (isInUse || logFiles.directory == files.directory) { return }
         let advice =

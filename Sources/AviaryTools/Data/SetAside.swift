@@ -13,15 +13,15 @@ struct SetAside {
 
     /// The last zxid that can be read from the files, which may be damaged.
     let lastZxid: Zxid
-    /// The renames, snapshots before logs: a server does not start on logs alone, but would start
-    /// on snapshots without their logs.
+    /// The renames, snapshots before logs. This order is safe if it is interrupted: a server
+    /// refuses to start on logs alone, but would start on snapshots without their logs.
     let moves: [Move]
     /// A member's stored membership, which is kept in the `dataDir`.
     private(set) var members: StoredMembership?
     /// The former members file; nil unless the data is a member's.
     private(set) var formerMembers: FormerMembersFile?
 
-    /// The arguments that name both directories.
+    /// The command-line arguments that name the dataDir and the dataLogDir, for `undo`.
     private let arguments: [String]
 
     /// Plans the moves, without changing any file.
@@ -85,7 +85,7 @@ struct SetAside {
             guard error.code == .inUse else { throw error }
             throw StorageError(.inUse, "a server uses \(directory); stop it first")
         }
-        // Apache's server locks nothing, but has its log open.
+        // Apache's server takes no lock, so detect it by its open log file.
         if let process = ProcessTree.writer(below: directory) {
             throw StorageError(
                 .inUse, "process \(process) writes to files in \(directory); stop it first")
@@ -139,7 +139,7 @@ struct SetAside {
 }
 
 extension SetAside {
-    /// The names in a dataDir of what was set aside there.
+    /// The names of the set-aside directories in a dataDir.
     static func names(in dataDir: String) -> [String] {
         (Files.names(in: dataDir) ?? []).filter {
             $0.hasPrefix("\(Recovery.versionDirectory).0x")
@@ -153,7 +153,7 @@ extension SetAside {
         }
     }
 
-    /// The latest epoch of what was set aside in a dataDir; 0 if nothing was.
+    /// The latest epoch in a dataDir's set-aside directories; 0 if there are none.
     static func latestEpoch(in dataDir: String) throws(StorageError) -> Int64 {
         var latest: Int64 = 0
         for name in names(in: dataDir) {

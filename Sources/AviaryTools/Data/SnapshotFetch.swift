@@ -7,7 +7,7 @@ import AviaryWire
 import NIOCore
 import NIOPosix
 
-/// Downloads a snapshot from a server's TLS client port, with the word `snap`.
+/// Downloads a snapshot from a server's TLS client port, with the four letter word `snap`.
 enum SnapshotFetch {
     /// How long the server may send nothing before the download fails.
     private static let stallLimit = TimeAmount.seconds(60)
@@ -128,7 +128,8 @@ enum SnapshotFetch {
             errorCaught(context: context, error: StorageError(.failed, "\(server) timed out"))
         }
 
-        /// A broken connection is no failure by itself: the snapshot's checksum shows whether it is whole.
+        /// A broken connection is not treated as a failure here, because the snapshot's checksum
+        /// shows later whether the download is complete.
         func errorCaught(context: ChannelHandlerContext, error: any Error) {
             if failure == nil, error is StorageError { failure = error }
             context.close(promise: nil)

@@ -93,7 +93,7 @@ struct SubtreeRestore: Sendable {
                     let (live, acl) = (try await data.value, try await acl.value.acl)
                     let isSame = live.data == node.data ?? [] && Set(acl) == Set(node.acl)
                     if isSame || !node.path.isWithin(subtree.newPath) { continue }
-                    // An ephemeral node belongs to a running client.
+                    // Never overwrite an ephemeral node, because it belongs to a running client.
                     let isEphemeral =
                         NodeOwner(rawValue: live.stat.ephemeralOwner).session(extendedTypes: true)
                         != nil

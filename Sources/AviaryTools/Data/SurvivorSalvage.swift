@@ -4,7 +4,8 @@ import AviarySystem
 import AviaryText
 import AviaryWire
 
-/// Replaces the files of a damaged or recovering member by a snapshot of all that is readable in them.
+/// Replaces the files of a damaged or recovering member with a snapshot of the data that can still
+/// be read from them.
 final class SurvivorSalvage {
     struct Report {
         /// Why the member's data may be incomplete.

@@ -5,7 +5,7 @@ import AviarySystem
 import AviaryText
 import AviaryWire
 
-/// Prints trees, what is large in them, and how two of them differ.
+/// Prints a tree, its largest nodes and subtrees, or the differences between two trees.
 struct TreePrinter {
     let output: Output
     let isJSON: Bool

@@ -5,7 +5,7 @@ import AviaryTLS
 import AviaryWire
 import Zab
 
-/// Collects the doctor's facts: two samples of every member that can be found.
+/// Collects the data for `aviary doctor`: two samples of every member that can be found.
 struct Examination: Sendable {
     let probe: ServerProbe
     let pause: Duration
@@ -59,7 +59,8 @@ struct Examination: Sendable {
         let status = await probe.status(of: endpoint)
         var visit = Visit(facts: await probe.addingWaitReason(to: status, at: endpoint))
         guard visit.facts.now.mode != nil else { return visit }
-        // A login that is meant for TLS is never sent in plaintext, and a stalled log opens no session.
+        // Open no session if that would send credentials meant for TLS in plaintext, or if the
+        // server's log is stalled, since it then cannot create sessions.
         if endpoint.isEncrypted == probe.isEncrypted, visit.facts.now.isLogWritable {
             do {
                 return try await visitInSession(endpoint, visit)
@@ -78,7 +79,8 @@ struct Examination: Sendable {
         return try await probe.withSession(at: endpoint.host) { zk in
             let to = Clock.wallMilliseconds
             var visit = visit
-            // Includes srvr again: only now is the server's zxid known to be in the current epoch.
+            // This sends srvr again: only after a session was created is the server's zxid known to
+            // be in the current epoch.
             await probe.ask(MemberSample.words, endpoint, into: &visit.facts.now)
             visit.sessionMilliseconds = to - from
             visit.facts.clockOffset = visit.facts.now.clockOffset(of: zk.sessionID, since: from, to)
@@ -94,7 +96,8 @@ struct Examination: Sendable {
         var visit = await visit(endpoint)
         let (host, sample) = (endpoint.host, visit.facts.now)
         if sample.version?.isAviary == false { visit.facts.isAdminOpen = await isAdminOpen(host) }
-        // Aviary reports the expiry itself, and would count a handshake without a certificate as a failed login.
+        // Skip the TLS probe if the server reports the expiry itself, as Aviary does. Aviary would
+        // count a handshake without a client certificate as a failed login.
         if sample.values?["tls_certificate_days_left"] != nil { return visit }
         if let port = endpoint.isEncrypted ? host.port : sample.setting("secureClientPort"),
             port > 0,
@@ -117,8 +120,9 @@ struct Examination: Sendable {
 }
 
 extension MemberSample {
-    /// How far the server's clock is ahead of this machine's, judged by a connection made between
-    /// two moments; nil if the server does not list the connection.
+    /// How far the server's clock is ahead of this machine's, in milliseconds. It is estimated from
+    /// the server's timestamp for a connection that was opened between the local times `from` and
+    /// `to`; nil if the server does not list the connection.
     fileprivate func clockOffset(
         of session: SessionID, since from: Int64, _ to: Int64
     ) -> Int64? {

@@ -10,12 +10,13 @@ enum EnsembleChange: Sendable {
     case promote(ServerID)
     case demote(ServerID)
     case replace(ServerID, with: EnsembleConfiguration.Member)
-    /// Another leader: the named voter, or whichever voter is elected.
+    /// Transfers leadership to the named voter, or if nil, to whichever voter is elected.
     case transfer(to: ServerID?)
-    /// Exactly these members.
+    /// Changes the membership to exactly these members.
     case apply([EnsembleConfiguration.Member])
 
-    /// The arguments after `aviary ensemble`, the same for every spelling of one change.
+    /// The arguments after `aviary ensemble`, in a canonical form, so that equivalent commands
+    /// compare equal.
     var command: String {
         switch self {
         case .add(let member, let isObserver): "add \(member.with(isObserver: isObserver).quoted)"
@@ -29,7 +30,8 @@ enum EnsembleChange: Sendable {
         }
     }
 
-    /// Says that the change is in effect already, as after an earlier run; nil if it is not.
+    /// A message saying that the change is already in effect, for example after an earlier run; nil
+    /// if it is not.
     func completion(in view: EnsembleView, _ removed: RemovedMembers) -> String? {
         let current = view.configuration
         let isRemoved = { (id: ServerID) in current.member(id) == nil && removed.ids.contains(id) }
@@ -81,7 +83,7 @@ enum EnsembleChange: Sendable {
     }
 }
 
-/// Why a change is not made. The members are as they were.
+/// The reason why a change was refused or rolled back. The membership is unchanged.
 struct EnsembleRefusal: Error {
     let reason: String
 }
@@ -94,7 +96,8 @@ extension EnsembleConfiguration {
             members: others + (member.map { [$0] } ?? []), version: version)
     }
 
-    /// Whether a member has this role and these addresses. Its line may leave out the client addresses.
+    /// Whether there is a member with the id, role and addresses of `listed`, which may omit the
+    /// client addresses.
     fileprivate func has(_ listed: Member) -> Bool {
         member(listed.id).map { $0.isObserver == listed.isObserver && $0.matches(listed) } ?? false
     }
@@ -115,7 +118,8 @@ extension EnsembleConfiguration {
                 : "there is a member \(new.id) already; a new server needs an id of its own")
     }
 
-    /// A listed member as it is now, in its new role. Its line may leave out the client addresses.
+    /// The existing member with the role of `listed`, or `listed` itself if it is new. `listed` may
+    /// omit the client addresses, but must not change any address.
     fileprivate func keepingAddresses(of listed: Member) throws -> Member {
         guard let member = member(listed.id) else { return listed }
         guard member.matches(listed) else {

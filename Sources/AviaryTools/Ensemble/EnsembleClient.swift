@@ -4,13 +4,13 @@ import AviaryDoctor
 import AviaryWire
 import Zab
 
-/// Reads and changes the member list, across the elections that changes cause.
+/// Reads and changes the member list, and retries during the elections that changes cause.
 struct EnsembleClient: Sendable {
     let probe: ServerProbe
     private var options: ServerOptions
     private var discovered: String?
 
-    /// A failure that is not the plan's fault.
+    /// A failure of the servers or their settings, as opposed to a refusal of the plan.
     struct Failure: Error, CustomStringConvertible {
         let description: String
     }
@@ -29,7 +29,8 @@ struct EnsembleClient: Sendable {
         options.server = probe.hosts.map(\.description).joined(separator: ",")
     }
 
-    /// Lets later sessions use all servers that were found, in case the named ones go away.
+    /// Lets later sessions fall back to all discovered servers, in case the servers that the
+    /// operator named become unavailable.
     mutating func use(_ survey: EnsembleSurvey) {
         discovered = survey.servers.filter { $0.endpoint.isEncrypted == probe.isEncrypted }
             .map(\.facts.name).joined(separator: ",")
@@ -107,7 +108,8 @@ struct EnsembleClient: Sendable {
         try await Self.retrying { try await currentOptions().withSession(body) }
     }
 
-    /// Prefers the named servers: the others may not know the superuser, which each `zoo.cfg` sets for itself.
+    /// Prefers the servers that the operator named. The others may reject the superuser's login,
+    /// because each `zoo.cfg` configures the superuser separately.
     private func currentOptions() async -> ServerOptions {
         guard let discovered else { return options }
         let modes = await probe.hosts.concurrentMap {

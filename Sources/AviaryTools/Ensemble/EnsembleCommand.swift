@@ -77,7 +77,8 @@ struct EnsembleStatusCommand: AsyncParsableCommand {
         let survey = await EnsembleSurvey(client.probe).addingWaitReasons(client.probe)
         if let view = survey.view { return view }
         do {
-            // A session waits for servers that are starting or electing.
+            // Fall back to a session, which, unlike the survey, waits for servers that are starting
+            // or electing a leader.
             return await client.viewWithWaitReasons(of: try await client.read().members)
         } catch {
             for server in survey.servers.map(\.facts) where server.now.isWithoutQuorum {

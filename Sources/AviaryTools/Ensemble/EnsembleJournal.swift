@@ -2,12 +2,12 @@ import AviaryClient
 import AviaryWire
 import Zab
 
-/// The change in progress, kept in the ensemble so that an interrupted command can finish or roll
-/// back when it is run again. The member list alone does not tell a deliberate observer from a
-/// leader that is halfway through a transfer.
+/// The change in progress, stored in a znode so that an interrupted command can finish or roll back
+/// when it is run again. The member list alone cannot distinguish a permanent observer from a
+/// leader that was temporarily demoted during a transfer.
 struct EnsembleJournal: Sendable, Equatable {
-    /// The journal's node is below the member list, so that only clients that may reconfigure can
-    /// write it.
+    /// The journal's node is a child of `/zookeeper/config`, so that only clients that may
+    /// reconfigure can write it.
     static let path: Path = "/zookeeper/config/change"
 
     let command: String
@@ -50,7 +50,8 @@ extension EnsembleJournal {
         }
     }
 
-    /// - Returns: false if the ACL of the member list allows changing it, but not creating children.
+    /// - Returns: false if the ACL of `/zookeeper/config` allows reconfiguring, but not creating
+    ///   children.
     func write(_ zk: ZooKeeper) async throws(ClientError) -> Bool {
         try await zk.putBelowMembers(Self.path, bytes)
     }
@@ -66,7 +67,7 @@ extension EnsembleJournal {
 }
 
 extension ZooKeeper {
-    /// Creates or replaces a child of the member list, with that list's ACL.
+    /// Creates or replaces a child of `/zookeeper/config`, with the same ACL as that node.
     ///
     /// - Returns: false if this client may not write it.
     func putBelowMembers(_ path: Path, _ bytes: [UInt8]) async throws(ClientError) -> Bool {
@@ -89,7 +90,8 @@ extension ZooKeeper {
         do {
             try await setData(path, bytes)
         } catch {
-            // The node's ACL predates a password change, or has a masked digest.
+            // Recreate the node if it is not writable: its ACL may predate a password change, or
+            // contain a masked digest.
             guard error.refusal == .noAuth else { throw error }
             try await delete(path)
             try await create(path, bytes, acl: acl)

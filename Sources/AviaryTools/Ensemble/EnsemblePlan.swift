@@ -2,7 +2,7 @@ import AviaryDoctor
 import AviaryWire
 import Zab
 
-/// The steps of a membership change, each of which keeps a quorum. Planning is pure.
+/// The steps of a membership change, each of which preserves a quorum. Planning does no I/O.
 struct EnsemblePlan: Sendable {
     struct Step: Sendable {
         let words: String
@@ -10,7 +10,7 @@ struct EnsemblePlan: Sendable {
         let after: EnsembleConfiguration
         /// The server that must be in sync, in its new role, before the next step.
         var awaited: ServerID?
-        /// Whether `awaited` is the leader, and is asked to hand over.
+        /// Whether this step asks the leader, which is `awaited`, to hand over leadership.
         var isHandOver = false
     }
 
@@ -20,9 +20,9 @@ struct EnsemblePlan: Sendable {
     /// Servers that are not members yet. The plan assumes that they run.
     private(set) var newcomers: [EnsembleConfiguration.Member] = []
 
-    /// Says that the change is in effect already; nil if it is not.
+    /// A message saying that the change is already in effect; nil if it is not.
     private(set) var completion: String?
-    /// The voter that is to lead after a hand-over; nil if any may.
+    /// The voter that should become the leader after a hand-over; nil if any voter will do.
     private(set) var successor: ServerID?
 
     private let view: EnsembleView
@@ -89,7 +89,8 @@ struct EnsemblePlan: Sendable {
         }
     }
 
-    /// Apache's leader hands over only when it is demoted.
+    /// Plans a change of leader. Apache's leader cannot be asked to step down, so it is demoted
+    /// instead.
     private mutating func moveLeadership(byHandOver: Bool) throws {
         guard let leader = view.leader, let member = configuration.member(leader) else {
             throw EnsembleRefusal(reason: "the leader is unknown; see `aviary ensemble status`")
@@ -135,7 +136,8 @@ struct EnsemblePlan: Sendable {
         throw EnsembleRefusal(reason: "server \(successor) cannot take over: \(reason)")
     }
 
-    /// Gets every new member and future voter in sync, as an observer, so that no write waits for it.
+    /// Plans the steps that sync every new member and future voter. They sync as observers, so that
+    /// no write has to wait for them.
     private mutating func bringIn(_ target: EnsembleConfiguration) throws {
         for member in target.members where !configuration.voters.contains(member.id) {
             let id = member.id

@@ -22,7 +22,7 @@ struct EnsembleRun: Sendable {
     /// How long a server may fail to answer while it catches up.
     static let silenceLimit = startLimit * 2
 
-    /// Plans a change, or the rest of it if it was interrupted, and checks all that can be checked.
+    /// Plans a change, or its remaining steps if it was interrupted, and runs all preflight checks.
     init(
         _ change: EnsembleChange, _ client: EnsembleClient, triesHandOver: Bool = true,
         allowsSingleVoter: Bool = false
@@ -41,7 +41,8 @@ struct EnsembleRun: Sendable {
         let leader = survey.servers.map(\.facts.now).first { $0.mode == "leader" }
         var handsOver = triesHandOver && leader?.version?.isAviary == true
         if case .transfer(to: .some) = change {
-            // Apache's voters do not yield to the successor.
+            // A named successor needs all voters to be Aviary servers: Apache's do not favour it in
+            // the election.
             let followers = survey.servers.map(\.facts.now).filter { $0.mode == "follower" }
             handsOver = handsOver && followers.allSatisfy { $0.version?.isAviary == true }
         }
@@ -148,7 +149,8 @@ struct EnsembleRun: Sendable {
         return ". Server \(id) reports: \(waiting)"
     }
 
-    /// A closed standard output is no reason to stop halfway.
+    /// Prints a completed step. Write errors are ignored, so that a closed standard output does not
+    /// abort the change halfway.
     private func report(_ index: Int, asJSON: Bool) {
         let output = Output()
         if asJSON {
@@ -218,8 +220,9 @@ struct EnsembleRun: Sendable {
         try await checkSecureAddress(of: newcomer, in: members)
     }
 
-    /// The address in a line replaces `clientPort` and `clientPortAddress`, so a wrong address
-    /// exposes a plaintext port, or collides with the TLS port.
+    /// Checks the client address in a new member's `server.N` line. That address overrides
+    /// `clientPort` and `clientPortAddress`, so a wrong one would expose a plaintext port, or
+    /// collide with the TLS port.
     private func checkClientAddress(
         of newcomer: EnsembleConfiguration.Member, in members: EnsembleConfiguration
     ) async throws {
@@ -238,7 +241,9 @@ struct EnsembleRun: Sendable {
                 + "it does not serve now; write it as \(newcomer.id)=\(newcomer.peersText)")
     }
 
-    /// A secure address in the line replaces `secureClientPort`, and would move the port away from clients.
+    /// Checks the secure address in a new member's `server.N` line. That address overrides
+    /// `secureClientPort`, so a wrong one would move the TLS port to where clients do not expect
+    /// it.
     private func checkSecureAddress(
         of newcomer: EnsembleConfiguration.Member, in members: EnsembleConfiguration
     ) async throws {
@@ -253,8 +258,9 @@ struct EnsembleRun: Sendable {
                 + "not serve TLS now; correct the port, or leave it out")
     }
 
-    /// Waits until `awaited` has its new role and the step's zxid, and briefly for the others, so
-    /// that the next step or command does not meet an election.
+    /// Waits until `awaited` has its new role and has applied the step's zxid. It also waits
+    /// briefly for the other members, so that the next step or command does not start during an
+    /// election.
     private func wait(
         for awaited: ServerID?, in members: EnsembleConfiguration, limit: Duration
     ) async throws {

@@ -7,22 +7,24 @@ import Zab
 /// Asks Aviary's leader to step down, and waits until it follows a new leader. The members stay the
 /// same.
 ///
-/// The request is a node below the member list, so that list's ACL decides who may ask. A request
-/// counts only for the leader that it names, and in the epoch in which it was written: a leftover
-/// request has no effect.
+/// The request is a child node of `/zookeeper/config`, so that node's ACL controls who may make it.
+/// A request applies only to the leader that it names, and only in the epoch in which it was
+/// written, so a leftover request has no effect.
 struct HandOver {
-    /// The leader is of an earlier release, or this client may not create the request.
+    /// The leader runs an earlier release without hand-over, or this client may not create the
+    /// request.
     struct Unsupported: Error {}
 
-    /// The voter that the others yield to; nil if any may win.
+    /// The voter that the other voters should elect; nil if any voter may win.
     let successor: ServerID?
     let view: EnsembleView
     let client: EnsembleClient
 
-    /// A leader checks for a request several times a second.
+    /// How long to wait for the leader to react. It checks for a request several times a second.
     private static let reactionLimit = Duration.seconds(5)
     private static let electionLimit = Duration.seconds(60)
-    /// The successor loses an election if another voter has logged more than it has.
+    /// The number of elections to try. The successor loses an election if another voter has logged
+    /// more transactions.
     private static let maximumElections = 3
 
     /// - Parameter catchUpLimit: how long to wait for the successor to keep up with the leader.

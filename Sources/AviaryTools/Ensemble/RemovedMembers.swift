@@ -2,8 +2,9 @@ import AviaryClient
 import AviaryWire
 import Zab
 
-/// The members that `aviary ensemble` has removed, which tells a repeated command from a mistyped
-/// number. An id is recorded before its removal, so it means nothing while it is a member's.
+/// The members that `aviary ensemble` has removed. This record distinguishes a repeated removal
+/// from a mistyped id. An id is recorded before the removal, so its entry is ignored while the
+/// server is still a member.
 struct RemovedMembers: Sendable {
     private static let path: Path = "/zookeeper/config/removed"
     private static let maximumCount = 256

@@ -76,7 +76,8 @@ package struct StatusCommand: AsyncParsableCommand {
         }
     }
 
-    /// The names of the leaders and of any standalone servers beside them, if there are several.
+    /// The names of the leaders, and of any standalone servers listed along with a leader; empty
+    /// unless there are at least two such servers.
     private func rivals(among states: [MemberFacts], at hosts: [Host]) -> [String] {
         let leading = states.indices.filter { states[$0].now.mode == "leader" }
         let distinct = leading.filter { index in

@@ -4,15 +4,15 @@ import AviaryText
 import AviaryWire
 import Zab
 
-/// Waits until the voter that is to lead keeps up with the leader. One that lags would lose the
+/// Waits until the intended successor keeps up with the leader. A lagging successor would lose the
 /// election, and clients would have been interrupted for nothing.
 struct SuccessorWait {
     let successor: ServerID
     let client: EnsembleClient
     let deadline: ContinuousClock.Instant
 
-    /// At this many polls in a row, the successor must have applied what the leader had committed at
-    /// the poll before.
+    /// The number of consecutive polls at which the successor must have applied everything that the
+    /// leader had committed at the previous poll.
     private static let pollsInStep = 3
 
     /// - Returns: the members' states once the successor keeps up, or leads.
@@ -44,7 +44,8 @@ struct SuccessorWait {
         return before
     }
 
-    /// The successor's lag, as a clause; nil if it has applied what the leader had committed `before`.
+    /// A clause that describes the successor's lag; nil if it has applied everything that the
+    /// leader had committed in the view `before`.
     private func lag(in now: EnsembleView, behind before: EnsembleView) -> String? {
         guard now[successor].state == .inSync, let applied = now[successor].zxid else {
             return now[successor].state == .down ? "it does not answer" : "it is not in sync"

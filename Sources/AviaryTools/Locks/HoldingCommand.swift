@@ -5,7 +5,7 @@ import AviaryRecipes
 import AviarySystem
 import AviaryText
 
-/// The command of `lock` and `elect`.
+/// The options of `lock` and `elect` that specify the program to run.
 struct JobOptions: ParsableArguments {
     @Flag(help: "Release when the command ends, even if processes that it started still run.")
     var allowDaemons = false
@@ -56,7 +56,8 @@ struct HoldingRun: Sendable {
         do {
             status = try await run(job, options, try Job.trapSignals())
         } catch {
-            // If only the release failed, closing the session has released it anyway.
+            // If the job finished and only the release failed, use the job's status: closing the
+            // session releases the lock anyway.
             guard error is ClientError, let own = job.status else { throw complaint(about: error) }
             status = own
         }
@@ -93,8 +94,8 @@ struct HoldingRun: Sendable {
         return try await withTaskCancellationHandler {
             try await hold(zk, LockOptions(acl: hasLogin ? inheritedACL(zk) : ACL.clientDefault)) {
                 grant in
-                // The body is cancelled at half the session timeout, and must have ended by three
-                // quarters of the timeout.
+                // If contact with the servers is lost, the body is cancelled after half the session
+                // timeout, and must have ended by three quarters of the timeout.
                 try await job.run(
                     lastArguments: command.words.count, allowsDaemons: command.allowDaemons,
                     under: Job.Lease(token: "\(grant.token)", node: "\(grant.node)") {
@@ -115,7 +116,8 @@ struct HoldingRun: Sendable {
                 + "\(processes[0])\(others), which it started. --allow-daemons does not wait\n")
     }
 
-    /// The ACL of the path or of its nearest ancestor, so that a lock below a closed node is closed too.
+    /// The ACL of the path or of its nearest existing ancestor, so that a lock below a restricted
+    /// node is restricted too.
     private func inheritedACL(_ zk: ZooKeeper) async throws(ClientError) -> [ACL] {
         var node = path
         while true {

@@ -33,15 +33,17 @@ struct MemberListing {
         return try await ephemerals(blocks.map { $0 / "taken" }, .holds)
     }
 
-    /// Curator's layout: everyone at the inner lock waits for a lease.
+    /// Lists a semaphore in Curator's layout, where every contender for the inner lock is waiting
+    /// for a lease.
     private func semaphore(at path: Path) async throws(ClientError) -> [Member] {
-        // The limit does not affect who holds a lease now.
+        // Any limit will do here, because it does not affect the list of current holders.
         let holders = try await Semaphore(zk, at: path, limit: .fixed(1)).holders()
         let waiters = try await Lock(zk, at: path / "locks").contenders()
         return holders.map { Member($0, .holds) } + waiters.map { Member($0, .waits) }
     }
 
-    /// kazoo keeps the leases below the path, and the waiters at a lock beside it.
+    /// Lists a semaphore in kazoo's layout, where the leases are children of the path, and the
+    /// waiters queue at a sibling lock node.
     ///
     /// - Returns: nil if there is no such lock.
     private func kazooSemaphore(at path: Path, _ leases: [Path]) async throws(ClientError)

@@ -52,7 +52,7 @@ struct EnsembleSurvey: Sendable {
         EnsembleView(members, servers: servers.map(\.facts), unresponsive: unresponsive)
     }
 
-    /// A copy of this survey that includes what the servers without a leader are waiting for.
+    /// A copy of this survey, with the reason why each leaderless server is still waiting.
     func addingWaitReasons(_ probe: ServerProbe) async -> EnsembleSurvey {
         var survey = self
         survey.servers = await servers.concurrentMap {
@@ -74,8 +74,8 @@ struct EnsembleSurvey: Sendable {
             if let listed {
                 servers[index].facts.listedAs = listed.id
             } else if servers.count(where: { $0.endpoint.host.name == host.name }) == 1 {
-                // A loopback address may be a tunnel to any member, so the id that the server
-                // reports wins.
+                // A loopback address may be a tunnel to any member, so trust the id that the server
+                // reports instead of matching by host.
                 let isIdentified = servers[index].facts.id != nil
                 if isIdentified, HostAddresses.isLoopback(host.name) { continue }
                 servers[index].facts.listedAs = locator.onlyMember(on: host)

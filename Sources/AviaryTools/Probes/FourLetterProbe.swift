@@ -75,7 +75,7 @@ final class WordExchange: ChannelInboundHandler {
     private var text = ByteBuffer()
     private var failure: (any Error)?
 
-    /// - Parameter ended: called once, with the first thing that went wrong, if any did.
+    /// - Parameter ended: called once, with the answer and the first error, if any.
     init(_ word: String, ended: @escaping (_ answer: String, _ failure: (any Error)?) -> Void) {
         self.word = word
         self.ended = ended

@@ -14,7 +14,8 @@ struct MemberLocator: Sendable {
     }
 
     let configuration: EnsembleConfiguration
-    /// The server that supplied the list, in which a wildcard stands for that server.
+    /// The server that supplied the member list. A wildcard address in the list refers to this
+    /// server's host.
     let source: Host
     let isEncrypted: Bool
 

@@ -46,7 +46,7 @@ struct PortProbe: Sendable {
         return findings + certificate(first.look) + [admission(first)]
     }
 
-    /// Sends a word, whatever certificate the port shows.
+    /// Sends a four letter word, even if the server's certificate is not trusted.
     func send(_ word: String) async throws(TLSFileError) -> Meeting {
         await meet(try TLSContext(client, as: [.client]), word: word)
     }
@@ -148,7 +148,8 @@ struct PortProbe: Sendable {
         }
     }
 
-    /// In TLS 1.3 a client learns only by an answer that its certificate is accepted.
+    /// Sends the word and waits for the answer. In TLS 1.3, only an answer shows the client that
+    /// the server has accepted its certificate.
     private static func exchange(
         _ word: String, after meeting: Meeting, _ end: EventLoopPromise<Meeting>
     ) -> WordExchange {

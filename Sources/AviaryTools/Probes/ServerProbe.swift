@@ -13,8 +13,8 @@ struct ServerProbe: Sendable {
     private let transport: Transport
 
     static let sessionLimit = Duration.seconds(3)
-    /// Servers answer at different moments, so an election between two answers looks like two leaders.
-    /// They are asked again after this long.
+    /// The delay before probing again to confirm that there are two leaders. Servers answer at
+    /// different moments, so an election between two answers can look like two leaders.
     static let confirmationDelay = Duration.milliseconds(500)
 
     /// - Parameter arguments: servers given without `--server`, which count as if named there.
@@ -44,7 +44,7 @@ struct ServerProbe: Sendable {
     var isEncrypted: Bool { client.tls != nil }
     var hasLogin: Bool { !client.credentials.isEmpty || client.kerberos != nil }
 
-    /// Whether a server answers, and what it says to `srvr`, which every server allows.
+    /// Whether a server is reachable, and its answer to `srvr`, which every server allows.
     func status(of endpoint: MemberLocator.Endpoint) async -> MemberFacts {
         var sample = MemberSample()
         var reach = MemberFacts.Reach.answers
@@ -78,8 +78,8 @@ struct ServerProbe: Sendable {
         return EnsembleSurvey.Server(endpoint: endpoint, facts: facts)
     }
 
-    /// Adds what a server without a leader is waiting for. Apache's servers log the word as an error, so
-    /// this is not for polling.
+    /// Adds the reason why a leaderless server is waiting, from the four letter word `wait`.
+    /// Apache's servers log that word as an error, so do not use this for polling.
     func addingWaitReason(to facts: MemberFacts, at endpoint: MemberLocator.Endpoint) async
         -> MemberFacts
     {
@@ -100,7 +100,8 @@ struct ServerProbe: Sendable {
         }
     }
 
-    /// An Aviary server without a whitelist answers its own machine, if the word follows `diag`.
+    /// Sends a four letter word. If a local Aviary server refuses it, retries with the prefix
+    /// `diag`, which a server without a configured whitelist accepts from its own machine.
     private func answer(to word: String, _ endpoint: MemberLocator.Endpoint, _ sample: MemberSample)
         async -> String?
     {
@@ -108,12 +109,13 @@ struct ServerProbe: Sendable {
         let isLocal = endpoint.host.isSocket || HostAddresses.isLoopback(endpoint.host.name)
         guard let answer, MemberSample.isRefusal(answer), isLocal, sample.version?.isAviary == true
         else { return answer }
-        // Earlier releases close the connection.
+        // Earlier releases do not know `diag` and close the connection; keep the original refusal
+        // then.
         return await fourLetterProbe(endpoint).ask("diag" + word).flatMap { $0.isEmpty ? nil : $0 }
             ?? answer
     }
 
-    /// The member list of a server that does not allow `conf`.
+    /// Reads the member list in a session, for a server that does not allow `conf`.
     func members(at host: Host) async -> EnsembleConfiguration? {
         try? await withSession(at: host) { try await $0.members() }
     }

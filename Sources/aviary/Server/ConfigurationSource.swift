@@ -3,7 +3,8 @@ import AviaryConfiguration
 import AviaryServer
 import AviarySystem
 
-/// Where a server's settings come from: a file, the command line, and Java's variables.
+/// The sources of a server's settings: a file, the command line, and the JVM flags in environment
+/// variables.
 struct ConfigurationSource: ParsableArguments {
     @Argument(help: "The configuration to run with.", completion: .file(extensions: ["cfg"]))
     var zooCfg: String?

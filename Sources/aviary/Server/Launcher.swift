@@ -44,8 +44,9 @@ private final class RunningServer: PodServer {
         return true
     }
 
-    /// Runbooks send SIGQUIT to inspect a server: a JVM prints a thread dump and keeps running. A
-    /// closed terminal and programs that rotate logs send SIGHUP.
+    /// Dumps the server's state on SIGQUIT, and ignores the other signals. Runbooks send SIGQUIT to
+    /// inspect a server, because a JVM then prints a thread dump and keeps running. SIGHUP is sent
+    /// when a terminal closes, and by log rotation tools.
     func answer(_ signals: UnixSignalsSequence, _ logger: Logger) async {
         for await signal in signals {
             guard signal == .sigquit else {
@@ -67,7 +68,7 @@ private struct ServerService {
     let started: @Sendable (String) -> Void
 
     func run(until signals: UnixSignalsSequence) async throws(LaunchError) {
-        // A signal finishes the stream.
+        // The server's fatal errors. A stop signal finishes the stream.
         let (failures, failed) = AsyncStream.makeStream(of: LaunchError.self)
         let start = PodReadiness.source.withValue(agent.map(Self.readiness)) {
             Task { () -> Result<Server, LaunchError> in
@@ -88,7 +89,8 @@ private struct ServerService {
         }
         defer { listener.cancel() }
         let result = await start.value
-        // A server that waits for a port or a name may be asked to stop.
+        // A stop signal may arrive while the server is still waiting to bind a port or resolve a
+        // name. That is not a failure.
         if case .failure = result, start.isCancelled { return }
         let server = try result.get()
         running.set(server)
@@ -138,7 +140,7 @@ private struct ServerService {
         }
     }
 
-    /// Where clients connect, without TLS and with it.
+    /// The plaintext and TLS addresses at which clients connect, as text.
     private func places(of server: Server) -> String {
         let secure = server.securePort.map { port in
             let host = configuration.encryption.secureClientPortAddress ?? "0.0.0.0"
