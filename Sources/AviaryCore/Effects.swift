@@ -82,6 +82,8 @@ package struct StepEffects: ~Copyable, Sendable {
         /// A node changed. Emitted only while `ServerCore.observedChanges` is set.
         case treeChanged(WatchEventType, ByteString, Zxid, Audience)
         case loginFailed(LoginAttempt, isThrottled: Bool)
+        /// The reply would have exceeded the limit, in bytes.
+        case multiReadRefused(RemoteAddress, limit: Int)
         /// A client's token waits to be checked; see `ServerCore.kerberosCheck`.
         case kerberosToken(ConnectionID)
         /// A change for the audit log.

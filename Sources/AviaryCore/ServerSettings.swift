@@ -66,9 +66,11 @@ package struct ServerSettings: Hashable, Sendable {
     /// Maximum work that one socket read may cause before other connections get a turn, in units of
     /// about 100 ns.
     package var maximumTurnWork = 5000
-    /// The maximum reply size of a multiRead, or of a listing that reads each child. A request with
-    /// a larger reply is rejected.
-    package var maximumMultiReadBytes = 32 << 20
+    /// The maximum reply size of a listing that reads each child. A multiRead reply of this size is
+    /// allowed whatever the tree's size and the free memory.
+    package var maximumListingBytes = 32 << 20
+    /// The maximum reply size of a multiRead; see `ServerCore.multiReadLimitBytes`.
+    package var maximumMultiReadBytes = 512 << 20
     /// The size at which an outbox is moved to its connection's queue, where it counts against the
     /// memory budget. It is just below a power of two, because buffers round their capacity up to a
     /// power of two.

@@ -399,6 +399,11 @@ final class ServerDriver: Sendable {
                     + (isThrottled ? "; throttled after too many failures from this address" : ""))
         case .treeChanged(let type, let path, let zxid, let audience):
             treeObserver.withLock { $0 }?.treeChanged(type, path, zxid, audience)
+        case .multiReadRefused(let remote, let limit):
+            report(
+                "multiRead refused", of: remote,
+                "refused a multiRead whose reply exceeds \(limit >> 20) MiB; read fewer nodes at once, "
+                    + "in ClickHouse with max_block_size")
         case .kerberosToken(let id): checkKerberosToken(of: id)
         case .roleChanged(let role): announce(role)
         case .quorum(let report):

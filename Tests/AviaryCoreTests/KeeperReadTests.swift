@@ -98,7 +98,7 @@ struct KeeperReadTests {
     }
 
     @Test func `a reply above the limit is refused, without a body`() {
-        let client = family { $0.maximumMultiReadBytes = 1000 }
+        let client = family { ($0.maximumListingBytes, $0.maximumMultiReadBytes) = (1000, 1000) }
         _ = client.create("/p/large", String(repeating: "x", count: 900))
         let twice = Part.multi(
             [.read(.getData, "/p/large"), .read(.getData, "/p/large")], as: .multiRead)
@@ -107,6 +107,20 @@ struct KeeperReadTests {
             #expect(reply?.error == ZooKeeperError.marshallingError.rawValue && reply?.body == [])
         }
         #expect(client.refusal(of: .list("/p", 0, 0, 1, 0)) == nil)
+    }
+
+    @Test func `a multiRead may return the whole tree, but not a multiple of it`() {
+        let harness = CoreHarness({ $0.maximumListingBytes = 1000 })
+        let client = harness.keeperClient()
+        let paths = (0..<20).map { "/row-\($0)" }
+        for path in paths { _ = client.create(path, String(repeating: "x", count: 900)) }
+        let reads = paths.map { Part.read(.getData, $0) }
+        #expect(client.refusal(of: .multi(reads, as: .multiRead)) == nil)
+        #expect(client.refusal(of: .multi(reads + reads, as: .multiRead)) == .marshallingError)
+        let isLogged = harness.notices.contains {
+            if case .multiReadRefused = $0 { true } else { false }
+        }
+        #expect(isLogged)
     }
 
     @Test func `a multiRead answers each read as if it stood alone`() throws {

@@ -202,7 +202,9 @@ struct RecoveryRuleTests {
         bench.introduce(1, .complete(upTo: zxid(5, 8)))
         bench.step(.epochsSaved)
         _ = bench.fromLearner(.ackEpoch(lastZxid: position, currentEpoch: 5), link: 1)
-        #expect(bench.reports == [.disconnectedLearner(ServerID(1), LinkID(1), .shouldLead(zxid(5, 8)))])
+        #expect(
+            bench.reports == [.disconnectedLearner(ServerID(1), LinkID(1), .shouldLead(zxid(5, 8)))]
+        )
         #expect(bench.savedSummary == nil)
     }
 
@@ -233,7 +235,9 @@ struct RecoveryRuleTests {
         let info = LearnerInfo(
             server: ServerID(1), configurationVersion: zxid(9, 1), summary: .complete())
         _ = bench.fromLearner(.followerInfo(info, accepted: zxid(5, 0)), link: 1)
-        #expect(bench.reports == [.disconnectedLearner(nil, LinkID(1), .newerConfiguration(zxid(9, 1)))])
+        #expect(
+            bench.reports == [.disconnectedLearner(nil, LinkID(1), .newerConfiguration(zxid(9, 1)))]
+        )
     }
 
     // MARK: Rule 7: damage blocks a lossy election

@@ -49,7 +49,7 @@ extension ServerCore {
             else { continue }
             listed.append(id)
             byteCount += tree.listedByteCount(of: id, details)
-            if byteCount > settings.maximumMultiReadBytes { throw .marshallingError }
+            if byteCount > settings.maximumListingBytes { throw .marshallingError }
         }
         return listed
     }
@@ -62,7 +62,7 @@ extension ServerCore {
         guard let operations = try? OperationOutline.all(in: .multiRead, reader),
             !operations.contains(where: { $0.code.changesData || $0.code == .check })
         else { throw .marshallingError }
-        let start = reply.writerIndex
+        let (start, limit) = (reply.writerIndex, multiReadLimitBytes)
         for operation in operations {
             turnWork += 1
             let partStart = reply.writerIndex
@@ -76,8 +76,9 @@ extension ServerCore {
                 header.error = error.rawValue
                 header.write(to: &reply)
             }
-            guard reply.writerIndex - start <= settings.maximumMultiReadBytes else {
+            guard reply.writerIndex - start <= limit else {
                 reply.moveWriterIndex(to: start)
+                effects.notices.append(.multiReadRefused(connections[slot].remote, limit: limit))
                 throw .marshallingError
             }
         }

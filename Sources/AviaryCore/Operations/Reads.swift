@@ -159,14 +159,15 @@ extension ServerCore {
         _ request: MultiRequest, on slot: UInt32, to reply: inout ByteBuffer
     ) throws(ZooKeeperError) {
         var error: ZooKeeperError?
-        let start = reply.writerIndex
+        let (start, limit) = (reply.writerIndex, multiReadLimitBytes)
         for operation in request.operations {
             guard operation.isRead else {
                 error = .marshallingError
                 break
             }
-            guard reply.writerIndex - start <= settings.maximumMultiReadBytes else {
+            guard reply.writerIndex - start <= limit else {
                 reply.moveWriterIndex(to: start)
+                effects.notices.append(.multiReadRefused(connections[slot].remote, limit: limit))
                 error = .marshallingError
                 break
             }

@@ -229,7 +229,7 @@ extension Simulator {
             judge(report, of: server)
             checkUndisturbed(report, of: server)
         case .quotaExceeded, .roleChanged, .sequenceNumbers, .connectionEnded, .sessionExpired,
-            .audited, .treeChanged, .loginFailed, .kerberosToken, .treeFull:
+            .audited, .treeChanged, .loginFailed, .kerberosToken, .treeFull, .multiReadRefused:
             break
         }
     }

@@ -30,6 +30,7 @@ final class FuzzServer {
         settings.minimumSessionTimeoutMilliseconds = 4000
         settings.maximumSessionTimeoutMilliseconds = 40_000
         settings.extendedTypes = true
+        settings.maximumListingBytes = 64 << 10
         settings.maximumMultiReadBytes = 64 << 10
         settings.outboxPieceBytes = 2 << 10
         settings.maximumReplyBatchBytes = 4 << 10

@@ -96,6 +96,13 @@ class Extensions(unittest.TestCase):
         self.assert_clickhouse_uses_them(self.start(harness.Server()))
 
     @needs_clickhouse
+    def test_a_select_reads_tens_of_megabytes_in_one_request(self):
+        clickhouse = ClickHouse(self, self.start(harness.Server()))
+        inserts = (f"INSERT INTO d.map SELECT number, repeat('x', 20000) FROM numbers({first}, 40)"
+                   for first in range(0, 2000, 40))
+        select = "SELECT sum(length(v)) FROM d.map SETTINGS max_threads = 1"
+        self.assertEqual(clickhouse.run(MAP, *inserts, select), "40000000")
+
     def test_with_the_key_off_clickhouse_works_as_on_zookeeper(self):
         clickhouse = ClickHouse(self, self.start(harness.Server(["keeperExtensions=false"])))
         rows, requests = clickhouse.count_requests(MAP, *ROWS)
