@@ -9,7 +9,7 @@ enum MetricHelp {
         "memory_refused_writes_total", "memory_dropped_connections_total",
         "tenant_requests", "tenant_bytes",
         "tenant_delayed_requests", "tenant_refusals", "tenant_connections", "tenant_watches",
-        "tenant_ephemerals",
+        "tenant_ephemerals", "keeper_extensions",
     ]
 
     /// Metrics that appear only in `mntr`, for collectors that expect them; Prometheus has them
