@@ -217,8 +217,11 @@ extension AdminCommands {
                     ("min_latency", .integer(latency.minimum)),
                     ("num_alive_client_connections", .number(status.connectionCount)),
                     ("auth_failed_count", .number(statistics.authFailures)),
-                    ("non_mtlsremote_conn_count", .integer(0)),
-                    ("non_mtlslocal_conn_count", .integer(0)),
+                    (
+                        "non_mtlsremote_conn_count",
+                        .number(monitor.portStatistics.plainFromElsewhere)
+                    ),
+                    ("non_mtlslocal_conn_count", .number(monitor.portStatistics.plainFromHere)),
                     ("uptime", .integer(monitor.uptimeMilliseconds)),
                 ])
             ), ("client_response", response),

@@ -35,6 +35,8 @@ package final class Monitor: Sendable {
     /// The event loops that serve clients.
     package var loops: [any EventLoop] { driver.loops }
     package var diskStatistics: DiskStatistics { driver.diskStatistics }
+
+    package var portStatistics: PortStatistics { driver.portStatistics }
     package var isLogWritable: Bool { driver.isLogWritable }
 
     package func learnerTraffic(on loop: any EventLoop) -> EventLoopFuture<[LearnerTraffic]> {

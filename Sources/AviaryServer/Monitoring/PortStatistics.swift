@@ -8,8 +8,8 @@ package struct PortStatistics: Sendable {
     /// How often accepting was paused because of the handshake limit.
     var handshakePauses = 0
     /// Plaintext client connections, from loopback and from other addresses.
-    private(set) var plainFromHere = 0
-    private(set) var plainFromElsewhere = 0
+    package private(set) var plainFromHere = 0
+    package private(set) var plainFromElsewhere = 0
     /// Plaintext connections to an admin port that also accepts TLS.
     package var plainVisitors = 0
     /// Snapshot requests that the rate limit refused.
