@@ -72,7 +72,7 @@ package struct Timestamp: Hashable, Sendable {
     /// - Returns: the time as if it were UTC, and its zone.
     package static func parse(_ text: String) -> (Timestamp, Zone)? {
         if let number = Int64(text) {
-            let isShort = abs(number) < leastMilliseconds
+            let isShort = number.magnitude < leastMilliseconds
             return (Timestamp(milliseconds: isShort ? number * 1000 : number), .ahead(0))
         }
         var reader = DigitReader(rearranged(text) ?? text)

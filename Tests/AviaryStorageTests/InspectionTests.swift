@@ -155,6 +155,10 @@ struct InspectionTests {
         #expect(Timestamp(Timestamp(milliseconds: milliseconds).text)?.milliseconds == milliseconds)
     }
 
+    @Test func `the most negative number is read without overflow`() {
+        #expect(Timestamp("\(Int64.min)")?.milliseconds == .min)
+    }
+
     @Test(
         arguments: [
             "", "yesterday", "2026-02-30", "2026-13-01", "2026-11-21T", "2026-11-21T25:00",

@@ -324,6 +324,8 @@ class Trees(ShellCase):
         self.assertEqual(
             self.shell('tree', '--depth', '1', self.path),
             f'{self.path}\n  a\n  b\n5 nodes, 3 of them shown\n')
+        self.assertEqual(self.shell('tree', '--depth', str(2**63 - 2), self.path + '/a'),
+                         self.shell('tree', self.path + '/a'))
 
     def test_du_counts_what_is_below(self):
         lines = [line.split() for line in self.shell('du', self.path).splitlines()]

@@ -48,9 +48,8 @@ extension Command {
         let top = invocation.arguments.isEmpty ? Path.root : try invocation.path(0)
         let depth: Int = try invocation.number("depth", orSay: "--depth needs a number") ?? .max
         let nodes = try await TreeWalk.nodes(shell, top)
-        let levels = depth == .max ? Int.max : top.depth + depth
         shell.drawTree(
-            nodes.filter { $0.path.depth <= levels }, total: nodes.count,
+            nodes.filter { $0.path.depth - top.depth <= depth }, total: nodes.count,
             withStat: invocation.has("s"))
     }
 
