@@ -17,8 +17,8 @@ package struct TLSLook: Sendable {
 }
 
 extension TLSContext {
-    /// Performs a handshake that accepts any certificate, only to inspect it. No application data
-    /// may be sent.
+    /// Performs a handshake that accepts any certificate, only to inspect it. No secrets may be
+    /// sent on the connection.
     ///
     /// - Parameters:
     ///   - host: the name or address that was connected to.
