@@ -37,6 +37,8 @@ class ServiceRun:
         self.choice = choice
         # The manual's code asks for the default timeout, so the servers set it.
         limits = [f'{bound}SessionTimeout={session_seconds * 1000}' for bound in ('min', 'max')]
+        # An Apache member that has decided for the wrong leader waits for initLimit, which must not cost a lead.
+        limits += ['initLimit=6'] if kind == ensembles.APACHE_39 else []
         self.ensemble = ensembles.Ensemble([kind] * 3, settings=limits, directory=directory)
         self.session_seconds = session_seconds
         no_faults = types.SimpleNamespace(environment={})
