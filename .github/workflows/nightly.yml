@@ -19,10 +19,11 @@ jobs:
           - name: full
             run: Scripts/test --full
           - name: fresh-seeds
-            # --full runs the seeds from 1 to 20000. Each run of this workflow takes a later range.
+            # --full runs the seeds from 1 to 20000. Each run of this workflow takes a later range, which also
+            # draws Keeper's requests.
             run: |
               Scripts/build
-              .build/release/aviary simulate --seed "$((GITHUB_RUN_NUMBER * 20000 + 1))" --count 20000
+              .build/release/aviary simulate --seed "$((100000000 + GITHUB_RUN_NUMBER * 20000))" --count 20000
           - name: model
             run: |
               apt-get -qq install -y gcc spin
