@@ -26,6 +26,9 @@ def name(server):
 
 
 def release(document, server):
+    # An earlier release is named by its version, since several of them report the same one.
+    if server[0].isdigit():
+        return f'Aviary {server}'
     return f'{name(server)} {document["versions"].get(server) or "(unknown version)"}'
 
 
