@@ -218,14 +218,14 @@ struct Learner: Sendable {
         _ durable: borrowing DurableState
     ) {
         guard vote.state == .looking else { return }
-        if stage != .connecting {
+        if server == leader, stage == .connecting || stage == .introduced {
+            // A leader that votes for another server, or has begun a later round, will not answer.
+            // The connection may still look open, if its machine has restarted.
+            if vote.leader != leader || vote.electionEpoch > round { stepDown(.leaderLost) }
+        } else if stage != .connecting {
             if isLeaderStalled(at: now, durable), canElect(with: server, vote, durable) {
                 stepDown(.leaderStalled)
             }
-        } else if server == leader {
-            // A leader that votes for another server, or has begun a later round, will not open its
-            // quorum port.
-            if vote.leader != leader || vote.electionEpoch > round { stepDown(.leaderLost) }
         } else if leaderTimeout != nil, vote.leader == server {
             // Another voter is ready for a new election, so waiting longer may hold up a quorum.
             silenceDeadline = min(silenceDeadline, promptDeadline)
