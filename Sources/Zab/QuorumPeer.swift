@@ -277,7 +277,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// Rule 8 applies. A member without transactions conflicts with no history, so its member list
     /// may come from a different history. Members with data therefore do not adopt that list, and
     /// the list of a serving ensemble replaces it. Once a member without transactions has a history
-    /// id, it accepts a different history's list only from a leader.
+    /// id, it accepts a different history's list only from a leader, and no list from an empty
+    /// member, which may be relaying one.
     ///
     /// Source: FastLeaderElection's WorkerReceiver.run, ZooKeeper 3.9.5.
     private mutating func adoptMembers(
@@ -292,7 +293,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
         let overrules = !own.hasData && vote.state == .leading && theirs?.hasData == true
         let isForeign =
             theirs.map {
-                $0.conflicts(with: own) || own.hasData && !$0.hasData
+                let mustHaveData = own.hasData || own.history != nil && $0.history == nil
+                return $0.conflicts(with: own) || mustHaveData && !$0.hasData
                     || own.last <= .zero && $0.hasOtherID(than: own)
             } == true && !overrules
         guard !isForeign || !settings.applies(.candidateCheck),

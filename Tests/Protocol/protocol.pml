@@ -327,7 +327,7 @@ end:
             findDamage(); accepted[me] = 0; printf("#%d finds damage, also in acceptedEpoch\n", me) }
 #endif
 #ifdef FOREIGN
-        :: d_step { mayLose && leader[me] == NOBODY && !epochOf[FOREIGN_WRITE] && has(votersOf(FOREIGN_WRITE), me) ->
+        :: d_step { mayLose && leader[me] == NOBODY && !epochOf[FOREIGN_WRITE] && has(FOREIGN_HOSTS, me) ->
             loseDisk(); loss[me] = COMPLETE; id[me] = ALIEN;
 #ifndef FOREIGN_EMPTY
             add(log[me], FOREIGN_WRITE);

@@ -65,8 +65,10 @@
    adopt that list, and an elected leader's list replaces it. */
 #if defined(WITHOUT_RULE_8) || defined(WITHOUT_RULE_8_LISTS)
 #define trusts(p) true
-#else
+#elif !defined(FOREIGN) || defined(WITHOUT_RULE_8_RELAY)
 #define trusts(p) (!hasData(me) || hasData(p))
+#else
+#define trusts(p) (hasData(p) || !hasData(me) && (!reportedId(me) || reportedId(p)))
 #endif
 #define isOverruled(p) (!hasData(me) && leader[p] == p && hasData(p) && list[p] != list[me])
 /* No list comes from a server with another id, even if the member's own id does not count yet. */

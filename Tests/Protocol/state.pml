@@ -20,7 +20,11 @@
    NEW_LIST      the voters after a reconfiguration, which counts as one of the writes
    FOREIGN       one disk may be swapped for that of another ensemble, which has reached this epoch
    FOREIGN_EMPTY that disk has no transaction
-   FOREIGN_LIST  the voters in the member list on that disk */
+   FOREIGN_LIST  the voters in the member list on that disk
+   FOREIGN_HOSTS the members that may get that disk; the voters of its list by default */
+#ifndef FOREIGN_HOSTS
+#define FOREIGN_HOSTS votersOf(FOREIGN_WRITE)
+#endif
 #ifndef MEMBERS
 #define MEMBERS 3
 #endif

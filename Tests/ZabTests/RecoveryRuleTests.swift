@@ -322,6 +322,9 @@ struct RecoveryRuleTests {
         var bench = PeerBench(1, with: own) { $0.mayReconfigure = true }
         bench.hear(4, .foreign, members: old)
         #expect(bench.peer.membership.committed.voters == servers(1, 2, 3))
+        // Server 2 has lost its disk, and has then taken the list from that machine.
+        bench.hear(2, .empty, members: old)
+        #expect(bench.peer.membership.committed.voters == servers(1, 2, 3))
     }
 
     @Test func `a leader's list replaces one that an empty member took from an old machine`() {

@@ -26,7 +26,7 @@ struct WritePreparer: ~Copyable, Sendable {
     var outstanding: OutstandingChanges
     var prepared = PreparedWrites()
     var growth = OutstandingGrowth()
-    /// The removal work of the last request that used Keeper's extensions.
+    /// The cost of the recursive deletes in the last write that used Keeper's extensions.
     var removalWork = RemovalWork()
     /// See `ServerCore.treeLimit`.
     var treeLimit: TreeLimit?

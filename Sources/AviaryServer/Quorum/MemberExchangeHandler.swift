@@ -12,7 +12,7 @@ final class MemberExchangeHandler: ChannelInboundHandler, RemovableChannelHandle
     private let limit: TimeAmount
     private var bytes = ByteBuffer()
     private var deadline: Scheduled<Void>?
-    /// Whether another thread is computing a step.
+    /// Whether the handshake is waiting for an authentication step that runs on another thread.
     private var isWaiting = false
     /// The completion handler; nil once it has been called.
     private var finished: ((Result<Void, MemberRefusal>) -> Void)?

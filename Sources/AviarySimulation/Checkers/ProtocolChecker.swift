@@ -178,7 +178,8 @@ struct ProtocolChecker {
             || count <= history.entries.count && history.entries[count - 1].place == place
     }
 
-    /// Commits a transaction that no member has delivered before at this place.
+    /// Checks the transaction at this log position and records it as committed. Called when the
+    /// first member delivers it.
     private mutating func commit(_ place: Ledger.Place, by member: Int) {
         let entry = ledger[place]
         let id = Knobs.id(of: member)
