@@ -115,6 +115,19 @@ struct MemberStartupTests {
         #expect(startup.repair?.known.history == Self.id)
     }
 
+    /// It crashed before its first heartbeat, and its damaged log may have the only copy of a write.
+    @Test func `a damaged member without a commit point follows no other history`() throws {
+        try follow(start())
+        var files = MemoryFiles(disk: disk)
+        try files.truncate("snapshot.100000000", to: 30)
+        try files.create("log.100000001")
+        let known = try #require(try start().repair?.known)
+        var foreign = LogSummary(last: Zxid(1 << 32 | 9), committed: Zxid(1 << 32 | 9))
+        foreign.lineage.append(Lineage.Epoch(number: 1, nonce: 99, base: .zero))
+        foreign.history = HistoryID(value: 99, epoch: 1)
+        #expect(!foreign.covers(known))
+    }
+
     @Test func `a corrupt history id counts as missing`() throws {
         var files = MemoryFiles(disk: disk)
         try HistoryFile.save(Self.id, in: &files)

@@ -29,9 +29,9 @@ package struct Repair: Sendable {
         }
         var known =
             try LineageFile.load(last: .zero, named: Self.marker, in: files) ?? recorded
-            ?? LogSummary(
-                last: .zero,
-                committed: max(logged, SnapshotFile.sorted(entries).last?.zxid ?? .zero))
+            ?? LogSummary(last: .zero, committed: SnapshotFile.sorted(entries).last?.zxid ?? .zero)
+        // A log proves that its epoch was established, even if no commit point was recorded yet.
+        known.committed = max(known.committed, logged)
         known.last = known.committed
         known.history = try HistoryFile.load(in: files)
         self.cause = cause
