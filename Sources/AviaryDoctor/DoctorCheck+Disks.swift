@@ -170,7 +170,7 @@ extension DoctorCheck {
     }
 
     private static let treesDiffer = DoctorCheck("trees-differ") { facts in
-        let known = facts.serving.filter { $0.now.digests != nil }
+        let known = facts.serving.filter { $0.now.digests?.isEmpty == false }
         if known.isEmpty && facts.serving.allSatisfy({ $0.now.values == nil }) {
             return .lacking("hash")
         }

@@ -92,7 +92,10 @@ struct ServerProbe: Sendable {
         _ words: [String], _ endpoint: MemberLocator.Endpoint, into sample: inout MemberSample
     ) async {
         for word in words {
-            if let answer = await answer(to: word, endpoint, sample), !answer.isEmpty {
+            // A server that has just started has no digests to list.
+            if let answer = await answer(to: word, endpoint, sample),
+                !answer.isEmpty || word == "hash"
+            {
                 sample.take(answer, to: word)
             } else {
                 sample.failedWords.append(word)

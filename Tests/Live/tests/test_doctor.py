@@ -40,6 +40,25 @@ class Doctored:
             self.assertTrue(any(re.fullmatch(f'{check}: {pattern}', one) for one in found), f'no {pattern} in {found}')
 
 
+class Restart(unittest.TestCase):
+
+    def test_a_member_without_digests_yet_counts_as_examined(self):
+        ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
+        self.addCleanup(ensemble.stop)
+        ensemble.start()
+        client = ensemble.wait_for_leader().client()
+        # Servers keep a digest of every 128th transaction, and none from before their start.
+        for number in range(130):
+            client.create(f'/{number}')
+        client.close_session()
+        ensemble.wait_until_in_step()
+        member = ensemble.followers()[0]
+        member.kill()
+        member.spawn()
+        ensemble.wait_until_in_step()
+        self.assertNotIn('did not answer', doctor.run(ensemble.hosts, '--only', 'trees-differ'))
+
+
 class Faults(Doctored):
     """Three voters and an observer, which reach each other through a proxy."""
 
