@@ -30,9 +30,12 @@ extension Command {
                 return
             }
         }
+        // A single batch is atomic already.
+        let size = batch ?? 1000
         let isDone =
-            batch == nil ? try await shell.deleteAtomically(top, count: paths.count) : false
-        if !isDone { try await shell.delete(paths, batch: batch ?? 1000) }
+            batch == nil && paths.count > size
+            ? try await shell.deleteAtomically(top, count: paths.count) : false
+        if !isDone { try await shell.delete(paths, batch: size) }
         if shell.form != .plain || shell.input != nil {
             shell.answer(.text("Deleted \(count)", "message"))
         }
