@@ -172,6 +172,17 @@ class ChartCase(unittest.TestCase):
     def resume(self, *ordinals: int) -> None:
         self.kubelet.held -= {f"{self.name}-{ordinal}" for ordinal in ordinals}
 
+    def delete(self, *ordinals: int) -> None:
+        """Deletes pods, and waits until they are gone. `kubectl delete` can wait forever for a successor of the same name."""
+        def uids() -> set[str]:
+            pods = (self.kubelet.call("GET", f"pods/{name}") for name in names)
+            return {pod["metadata"]["uid"] for pod in pods if pod}
+
+        names = [f"{self.name}-{ordinal}" for ordinal in ordinals]
+        deleted = uids()
+        self.succeed("kubectl", "delete", "pod", "--wait=false", *names)
+        wait(lambda: not deleted & uids(), "that the pods are gone")
+
     def lose_volume(self, ordinal: int) -> None:
         """Of a pod that is down. The controller makes a new claim for its successor."""
         self.kubelet.call("DELETE", f"persistentvolumeclaims/data-{self.name}-{ordinal}")

@@ -20,9 +20,6 @@ class Rollouts:
         """The lowest pods that the ensemble can do without, which the controller reaches last."""
         return range(self.count // 2)
 
-    def delete(self, *ordinals):
-        self.succeed("kubectl", "delete", "pod", *(f"{self.name}-{ordinal}" for ordinal in ordinals))
-
     def assert_keeps_serving(self, pod):
         wait(lambda: "has no quorum without this pod" in pod.log.read_text(), f"that {pod.name} waits")
         self.workload.progress()
@@ -165,7 +162,7 @@ class Takeover(variants.Plain):
         self.withdraw_image(0)
         self.assertIn("updateStrategy.type=OnDelete", self.refusal(hooks={"timeoutSeconds": 1}))
         self.upgrade(updateStrategy={"type": "OnDelete"})
-        self.succeed("kubectl", "delete", "pod", f"{self.name}-0")
+        self.delete(0)
         self.upgrade("--wait", updateStrategy={"type": "RollingUpdate"})
         self.assert_converges(3)
 
