@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 NODES, QUICK_NODES = 4_000_000, 4_000
 START_NODES, QUICK_START_NODES = (1_000_000, NODES, 10_000_000), (2_000, QUICK_NODES)
 HEAP = "8g"
+# Three of Apache's servers have to fit into the machine beside the others.
+MEMBER_HEAP = "4g"
 # Apache does not send a large tree within the default limits.
 SETTINGS = (*LOGS, "initLimit=300", "syncLimit=30")
 # Long enough to list every table a few times, and for Java's compiler.
@@ -91,7 +93,8 @@ def start(members: list[Member]) -> dict[str, float]:
 def ensembles(bench: Bench, size: int) -> Iterator[list[Ensemble]]:
     """An ensemble of each server, not yet started."""
     with bench.folder("site") as folder, contextlib.ExitStack() as stack:
-        yield [stack.enter_context(bench.ensemble(name, command, size, folder, False, SETTINGS, heap=HEAP))
+        heap = HEAP if size == 1 else MEMBER_HEAP
+        yield [stack.enter_context(bench.ensemble(name, command, size, folder, False, SETTINGS, heap=heap))
                for name, command in bench.servers.items()]
 
 
