@@ -65,7 +65,13 @@ final class Service: @unchecked Sendable {
 
     private func createUnreadable(_ path: Path, _ zk: ZooKeeper) async throws {
         try await zk.withRetries {
-            if try await zk.exists(path) != nil { return }
+            do throws(ClientError) {
+                if try await zk.exists(path) != nil { return }
+            } catch {
+                // An earlier attempt has created it.
+                if error.refusal == .noAuth { return }
+                throw error
+            }
             try await zk.ensurePath(path.parent ?? .root)
             try await zk.create(path, acl: [ACL(.admin, "world", "anyone")])
         }
