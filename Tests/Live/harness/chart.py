@@ -173,7 +173,7 @@ class ChartCase(unittest.TestCase):
         self.kubelet.held -= {f"{self.name}-{ordinal}" for ordinal in ordinals}
 
     def delete(self, *ordinals: int) -> None:
-        """Deletes pods, and waits until they are gone. `kubectl delete` can wait forever for a successor of the same name."""
+        """Deletes pods, and waits by uid: `kubectl delete` can wait forever beside a successor of the same name."""
         def uids() -> set[str]:
             pods = (self.kubelet.call("GET", f"pods/{name}") for name in names)
             return {pod["metadata"]["uid"] for pod in pods if pod}
