@@ -112,7 +112,7 @@ extension ServerCore {
     /// backlogs. Throttling alone is not enough, because commits fire watches however slowly the
     /// watchers read. A connection with only one queued piece is never dropped.
     mutating func enforceCeiling() {
-        let ceiling = buffers.budget.ceilingBytes(treeBytes: tree.memoryBytes + tree.cacheBytes)
+        let ceiling = bufferCeilingBytes
         guard buffers.usage.total > ceiling, buffers.usage.queued > ceiling / 8 else { return }
         let time = now.monotonicMilliseconds
         let backlogs = connections.all.filter { $0.buffers.pieceCount > 1 }.map {

@@ -36,12 +36,15 @@ extension ServerCore {
         tree.listings.shrink(to: limitBytes)
     }
 
+    /// The most memory that buffers may take now, beside the tree and its caches.
+    var bufferCeilingBytes: Int {
+        buffers.budget.ceilingBytes(treeBytes: tree.memoryBytes + tree.cacheBytes)
+    }
+
     /// The largest multiRead reply that is allowed now. ClickHouse reads thousands of rows at once,
     /// so a reply may be as large as the tree, if half of the free buffer memory holds it.
     var multiReadLimitBytes: Int {
-        let treeBytes = tree.memoryBytes
-        let ceiling = buffers.budget.ceilingBytes(treeBytes: treeBytes + tree.cacheBytes)
-        let allowed = min(treeBytes, (ceiling - buffers.usage.total) / 2)
+        let allowed = min(tree.memoryBytes, (bufferCeilingBytes - buffers.usage.total) / 2)
         return min(settings.maximumMultiReadBytes, max(settings.maximumListingBytes, allowed))
     }
 
