@@ -171,15 +171,14 @@ def restarts(bench: Bench, up: list[Ensemble], source: pathlib.Path | None, roun
 
 
 def measure_start(bench: Bench, _topology: str) -> dict[str, Any]:
-    """Rows by size, by start or join, and by server. Trees above NODES get one round."""
+    """Rows by size, by start or join, and by server."""
     found: dict[str, Any] = {}
     for nodes in bench.pick(START_NODES, QUICK_START_NODES):
-        rounds = bench.few_rounds if nodes <= NODES else 1
         with ensembles(bench, SIZES["single"]) as up:
-            starts = restarts(bench, up, snapshot(bench, nodes), rounds)
+            starts = restarts(bench, up, snapshot(bench, nodes), bench.few_rounds)
         with ensembles(bench, SIZES["ensemble"]) as up:
             for ensemble in up:
                 serve(bench, ensemble, ensemble.members[:-1], nodes)
-            found[str(nodes)] = {"start": starts, "join": restarts(bench, up, None, rounds)}
+            found[str(nodes)] = {"start": starts, "join": restarts(bench, up, None, bench.few_rounds)}
         bench.say(f"site: starts and joins with {nodes:,} nodes done")
     return found
