@@ -4,6 +4,7 @@ import AviaryServer
 import AviarySystem
 import AviaryTools
 public import Logging
+import Synchronization
 
 struct ServerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -44,9 +45,16 @@ struct ServerCommand: AsyncParsableCommand {
             return
         }
         let level = logLevel
+        // The first line of the log names the build, whether that is the start line or a warning.
+        let hasNamedBuild = Atomic(false)
+        let build = Logger.MetadataProvider {
+            hasNamedBuild.exchange(true, ordering: .relaxed)
+                ? [:] : ["version": .string(AviaryVersion.withCommit)]
+        }
         let logger = Logger(label: "aviary") { _ in
             var handler = ConsoleLogHandler()
             handler.logLevel = level
+            handler.metadataProvider = build
             return handler
         }
         let configuration: ServerConfiguration
@@ -61,6 +69,7 @@ struct ServerCommand: AsyncParsableCommand {
         do throws(LaunchError) {
             try await Launcher.run(configuration, agent: agent, logger: logger) {
                 writeToStandardOutput($0 + "\n")
+                hasNamedBuild.store(true, ordering: .relaxed)
             }
         } catch {
             throw end(because: error.message, exitCode: error.exitCode)

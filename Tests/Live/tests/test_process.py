@@ -59,6 +59,13 @@ class Process(unittest.TestCase):
         self.assertIn(f'127.0.0.1:{server.port}', line)
         self.assertIn(str(server.data), line)
 
+    def test_the_first_line_names_the_build_even_if_it_is_a_warning(self):
+        server = self.running('noSuchKey=1', 'norThisOne=1')
+        started = harness.wait_until(lambda: re.search(r'(?m)^Aviary (\S+) ', server.log_text()), what='the start line')
+        first, second, *_ = server.log_text().splitlines()
+        self.assertIn(f' version={started[1]}', first)
+        self.assertNotIn(' version=', second)
+
     def test_without_a_file_it_serves_this_machine_from_a_directory_here(self):
         with socket.socket() as probe:
             if probe.connect_ex(('127.0.0.1', 2181)) == 0:
