@@ -53,6 +53,7 @@ extension ServerCore {
         -> Int
     {
         var offset = 0
+        var prefetched = tree.nodeCount < LookupBatch.minimumNodes ? bytes.byteCount : 0
         do throws(WireError) {
             while let range = nextFrame(in: bytes, from: offset, on: slot) {
                 if connections[slot].phase == .closing { return bytes.byteCount }
@@ -60,6 +61,7 @@ extension ServerCore {
                 let admission = admission(
                     of: frame, isLast: range.upperBound == bytes.byteCount, on: slot, reply: &reply)
                 if admission == .wait { break }
+                if offset >= prefetched { prefetched = prefetch(bytes, from: offset) }
                 if range.count > SetWatchesCursor.sliceBytes,
                     applySliceOfSetWatches(frame, admission, on: slot, reply: &reply)
                 {
@@ -84,6 +86,14 @@ extension ServerCore {
             close(slot, .malformed(error))
         }
         return connections[slot].phase == .closing ? bytes.byteCount : offset
+    }
+
+    /// - Returns: the offset after the requests whose nodes were prefetched.
+    @inline(never)
+    private func prefetch(_ bytes: RawSpan, from offset: Int) -> Int {
+        let batch = LookupBatch(bytes, from: offset, hasher: tree.hasher)
+        tree.prefetch(batch)
+        return batch.end
     }
 
     private static let workPerFrame = 8

@@ -56,6 +56,12 @@ package struct HashIndex: Sendable {
         }
     }
 
+    /// The contents of the slot at which the search for a hash begins; for prefetching.
+    @inline(__always)
+    func homeSlot(of hash: UInt32) -> UInt64 {
+        unsafe parts.withUnsafeBufferPointer { unsafe $0[part(of: hash)].homeSlot(of: hash) }
+    }
+
     /// - Precondition: no matching id is present.
     package mutating func insert(hash: UInt32, _ number: UInt32) {
         if count == Self.largestWhole && bits == 0 { divide() }
@@ -157,6 +163,9 @@ private struct Part: Sendable {
         }
     }
 
+    @inline(__always)
+    func homeSlot(of hash: UInt32) -> UInt64 { slots[home(of: hash)] }
+
     /// - Returns: the number of slots added.
     mutating func insert(_ slot: UInt64) -> Int {
         let before = slots.count
@@ -222,16 +231,22 @@ package struct ByteHasher: Sendable {
     package func hash(_ bytes: RawSpan) -> UInt32 {
         let count = bytes.byteCount
         var state = seed ^ UInt64(truncatingIfNeeded: count)
+        // A second lane halves the chain of dependent multiplications.
+        var second = seed
         var offset = 0
-        while offset + 8 <= count {
-            let word = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self)
-            state = mix(state ^ word)
+        while offset + 16 <= count {
+            state = mix(state ^ word(of: bytes, at: offset))
+            second = mix(second ^ word(of: bytes, at: offset + 8))
+            offset += 16
+        }
+        if offset + 8 <= count {
+            state = mix(state ^ word(of: bytes, at: offset))
             offset += 8
         }
         var tail: UInt64 = 0
         if count >= 8, offset < count {
             // Load the last eight bytes, although some of them were already hashed.
-            tail = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: count - 8, as: UInt64.self)
+            tail = word(of: bytes, at: count - 8)
             offset = count
         }
         while offset < count {
@@ -239,8 +254,12 @@ package struct ByteHasher: Sendable {
             tail = tail << 8 | UInt64(byte)
             offset += 1
         }
-        state = mix(mix(state ^ tail) ^ seed)
+        state = mix(mix(state ^ tail) ^ second)
         return UInt32(truncatingIfNeeded: state ^ state >> 32)
+    }
+
+    private func word(of bytes: RawSpan, at offset: Int) -> UInt64 {
+        unsafe bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self)
     }
 
     /// Multiplies into 128 bits and folds the halves.

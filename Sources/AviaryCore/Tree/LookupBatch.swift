@@ -1,0 +1,75 @@
+import AviaryWire
+
+/// The paths of the next few pipelined requests, whose nodes can be prefetched together.
+///
+/// In a large tree a look-up is a chain of cache misses: the index, the node, and its name. Taking
+/// each step for all paths at once lets the processor overlap those misses.
+struct LookupBatch {
+    /// Smaller trees mostly stay in the processor's cache, and gain nothing.
+    static let minimumNodes = 50_000
+    /// A batch ends after this many bytes of requests, or before a frame that is longer.
+    static let maximumBytes = 8192
+
+    private(set) var hashes = InlineArray<64, UInt32>(repeating: 0)
+    private(set) var count = 0
+    /// The offset after the last frame that the batch covers.
+    private(set) var end: Int
+
+    /// Collects the paths of the complete frames from an offset on. Malformed requests and those
+    /// without a path are skipped.
+    init(_ bytes: RawSpan, from start: Int, hasher: ByteHasher) {
+        end = start
+        let frames = FrameDecoder(maximumLength: Self.maximumBytes)
+        while count < hashes.count, end - start < Self.maximumBytes,
+            let frame = try? frames.nextFrame(in: bytes, from: end)
+        {
+            try? add(JuteReader(bytes.extracting(frame)), hasher)
+            end = frame.upperBound
+        }
+    }
+
+    private mutating func add(_ request: JuteReader, _ hasher: ByteHasher) throws(WireError) {
+        var body = MultiBody(request)
+        guard let code = OpCode(rawValue: try RequestHeader(from: &body.reader).type) else {
+            return
+        }
+        guard code == .multi || code == .multiRead else {
+            return try add(code, from: &body.reader, hasher)
+        }
+        while count < hashes.count, let operation = try body.next() {
+            try add(operation, from: &body.reader, hasher)
+        }
+    }
+
+    private mutating func add(
+        _ code: OpCode, from reader: inout JuteReader, _ hasher: ByteHasher
+    ) throws(WireError) {
+        let operation = try OperationOutline(code, from: &reader)
+        hashes[count] = hasher.hash(reader.span(operation.path))
+        count += 1
+    }
+}
+
+extension DataTree {
+    /// Loads the batch's nodes into the processor's cache. It has no other effect.
+    func prefetch(_ batch: borrowing LookupBatch) {
+        var sum: UInt64 = 0
+        var ids = batch.hashes
+        let places = 0..<batch.count
+        for place in places { sum &+= index.homeSlot(of: batch.hashes[place]) }
+        for place in places {
+            ids[place] = index.find(hash: batch.hashes[place]) { _ in true } ?? NodeID.root.rawValue
+        }
+        for place in places {
+            sum &+= nodes.read(NodeID(ids[place])) { UInt64($0.parent.rawValue) }
+        }
+        for place in places {
+            sum &+= nodes.read(NodeID(ids[place])) { UInt64($0.nameLength + Int($0.numChildren)) }
+        }
+        Self.use(sum)
+    }
+
+    /// Keeps the compiler from removing the loads that produced a value.
+    @inline(never) @_optimize(none)
+    private static func use(_ value: UInt64) {}
+}
