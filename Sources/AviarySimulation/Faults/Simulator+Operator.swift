@@ -13,7 +13,10 @@ extension Simulator {
                 fail(.shouldNotBeTriggered, "\(id) is sent what it does not expect: \(what)")
             }
         case .steppedDown(.voterAhead(let other, let epoch)):
-            if !checker.goTogether(server.member, Int(other.rawValue) - 1), !checker.hadRollback {
+            // A damaged voter reports no history, so the leader cannot tell that it has another.
+            let voter = Int(other.rawValue) - 1
+            let isDamaged = checker.replicas[voter].damagedLog != nil
+            if !checker.goTogether(server.member, voter), !isDamaged, !checker.hadRollback {
                 fail(
                     .historiesStayApart,
                     "\(id) leads no more because of epoch \(epoch) of \(other), which has another"
@@ -37,9 +40,9 @@ extension Simulator {
 
     /// Acts as the operator when the faults are over and some members still do not serve. If the
     /// protocol requires them to wait, the operator keeps one history, and sets the other members'
-    /// data aside.
+    /// data aside. Clients that are ahead of that history are restarted.
     ///
-    /// - Returns: whether the operator set any data aside.
+    /// - Returns: whether the operator did anything.
     func keepsOneHistory() -> Bool {
         // The members that lost data may have become a quorum of a configuration that was proposed
         // just after the loss.
@@ -68,17 +71,20 @@ extension Simulator {
             statistics[.dataSetAside] += 1
             replaceDisk(of: index, by: .setAside)
         }
-        guard !(others + unusable).isEmpty else { return false }
+        let hasSetAside = !(others + unusable).isEmpty
+        // Servers correctly refuse clients that have seen a later epoch than the kept history has.
+        // Without an operator, that may happen only if an epoch from the clock was not high enough.
+        let epoch = members[kept].server?.last.epoch ?? .max
+        let mayBeAhead = checker.mayHaveForked && (hasSetAside || epoch >= Self.lowestClockEpoch)
+        let ahead = clients.filter { mayBeAhead && $0.lastZxidSeen.epoch > epoch }
+        guard hasSetAside || !ahead.isEmpty else { return false }
         statistics[.interventions] += 1
-        // Restart clients that have seen a later epoch than the kept history has, because servers
-        // correctly refuse them.
-        if checker.mayHaveForked, let last = members[kept].server?.last {
-            for client in clients where client.lastZxidSeen.epoch > last.epoch {
-                client.beginAnew(self)
-            }
-        }
+        for client in ahead { client.beginAnew(self) }
         return true
     }
+
+    /// Far above what the elections of a run reach, and below what its clocks give.
+    private static let lowestClockEpoch: UInt32 = 10_000
 
     /// One intervention to get a leader, one for members that are then excluded, and one spare.
     private static let maximumInterventions = 3
