@@ -30,7 +30,8 @@ def quota(rows: dict[str, Any], kind: str) -> str:
 
 def start(document: dict[str, Any], _plots: object) -> list[str]:
     found = document["results"]
-    first, second, *_ = [*next(iter(found.values()))["start"]] * 2
+    servers = list(next(iter(found.values()))["start"])
+    first, second, *_ = servers * 2
     figures = {"seconds": "s", "cpu_seconds": "CPU s", "rss_mb": "MiB"}
     lines = []
     for kind in ("start", "join"):
@@ -38,8 +39,8 @@ def start(document: dict[str, Any], _plots: object) -> list[str]:
             line = [kind, f"{int(nodes):,}"]
             for key in figures:
                 values = medians(rows[kind], key)
-                line += [" / ".join(map(significant, values.values())), ratio(values[first], values[second])]
+                line += [" / ".join(significant(values.get(server)) for server in servers),
+                         ratio(values.get(first), values.get(second))]
             lines.append(line)
-    servers = " / ".join(map(name, next(iter(found.values()))["start"]))
-    return [f"Each cell is {servers}.",
+    return [f"Each cell is {' / '.join(map(name, servers))}; × compares the first two.",
             table(["", "nodes", *(head for unit in figures.values() for head in (unit, "×"))], lines)]

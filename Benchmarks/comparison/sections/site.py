@@ -90,12 +90,12 @@ def start(members: list[Member]) -> dict[str, float]:
 
 
 @contextlib.contextmanager
-def ensembles(bench: Bench, size: int) -> Iterator[list[Ensemble]]:
-    """An ensemble of each server, not yet started."""
+def ensembles(bench: Bench, size: int, nodes: int = NODES) -> Iterator[list[Ensemble]]:
+    """An ensemble of each server, not yet started. Apache's members have no room for more than NODES."""
     with bench.folder("site") as folder, contextlib.ExitStack() as stack:
         heap = HEAP if size == 1 else MEMBER_HEAP
         yield [stack.enter_context(bench.ensemble(name, command, size, folder, False, SETTINGS, heap=heap))
-               for name, command in bench.servers.items()]
+               for name, command in bench.servers.items() if name != "apache" or nodes <= NODES]
 
 
 def serve(bench: Bench, ensemble: Ensemble, members: list[Member], nodes: int) -> None:
@@ -174,9 +174,9 @@ def measure_start(bench: Bench, _topology: str) -> dict[str, Any]:
     """Rows by size, by start or join, and by server."""
     found: dict[str, Any] = {}
     for nodes in bench.pick(START_NODES, QUICK_START_NODES):
-        with ensembles(bench, SIZES["single"]) as up:
+        with ensembles(bench, SIZES["single"], nodes) as up:
             starts = restarts(bench, up, snapshot(bench, nodes), bench.few_rounds)
-        with ensembles(bench, SIZES["ensemble"]) as up:
+        with ensembles(bench, SIZES["ensemble"], nodes) as up:
             for ensemble in up:
                 serve(bench, ensemble, ensemble.members[:-1], nodes)
             found[str(nodes)] = {"start": starts, "join": restarts(bench, up, None, bench.few_rounds)}
