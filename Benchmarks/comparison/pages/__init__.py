@@ -39,7 +39,8 @@ PARTS = {
 
 # The page shows only the plots of these units, and the appendix their long tables.
 IN_APPENDIX = ('workloads-single', 'workloads-ensemble', 'connections-single', 'connections-ensemble',
-               'reads-single', 'reads-ensemble')
+               'reads-single', 'reads-ensemble', 'memory', 'start', 'neighbours-single', 'neighbours-ensemble',
+               'gaps', 'etcd-single', 'etcd-ensemble', 'saturation', 'creates', 'barriers')
 APPENDIX = 'benchmarks/tables.md'
 
 
@@ -65,13 +66,14 @@ def write(out, docs):
         text = f.read()
     documents = {unit: results.load(out, unit) for unit in UNITS}
     plots = Plots(os.path.join(out, 'benchmarks'))
-    appendix = ['# Benchmark tables', 'The figures behind the plots of the [benchmarks](../benchmarks.md).']
+    appendix = ['# Benchmark tables', 'The figures of the [benchmarks](../benchmarks.md), which explain each workload.']
     for unit, document in documents.items():
         content = part(document, plots) if document else NOT_MEASURED
         if document and unit in IN_APPENDIX:
             appendix += [f'## {unit}', summary(document)]
-            kept = [paragraph for paragraph in content.split('\n\n') if not is_table_or_caption(paragraph)]
-            content = '\n\n'.join([*kept, f'[All figures]({APPENDIX}#{unit})'])
+            introduction, *rest = content.split('\n\n')
+            images = [paragraph for paragraph in rest if paragraph.startswith('![')]
+            content = '\n\n'.join([introduction, *images, f'[All figures]({APPENDIX}#{unit})'])
         text = replace(text, unit, content)
     text = replace(text, 'machine', machine.part([d for d in documents.values() if d]))
     text = replace(text, 'summary', overview.part(documents))
@@ -81,10 +83,6 @@ def write(out, docs):
     with open(page, 'w') as f:
         f.write(text)
     return page
-
-
-def is_table_or_caption(paragraph: str) -> bool:
-    return paragraph.startswith('|') or paragraph.endswith(':')
 
 
 def replace(text, name, content):
