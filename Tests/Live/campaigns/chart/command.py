@@ -15,7 +15,8 @@ Then the faults end. Throughout,
   - after each round, exactly the listed pods vote and have the newest template
 
 Runs with an odd seed have rollout.replaceBrokenPods. In the others, the campaign deletes a pod with a broken image when
-a terminating pod's log asks for that, as the manual says.
+a terminating pod's log asks for that, as the manual says. It also follows the manual if a change without a hook has
+shrunk an ensemble that was down: it restores the number of pods, and shrinks again.
 
 The seed determines a run's choices, but not its timing. On a violation the exit status is 1.
 

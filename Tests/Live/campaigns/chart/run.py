@@ -9,7 +9,7 @@ import harness
 from harness import control_plane
 from harness.chart import ChartCase, slowly
 from harness.control_plane import Object
-from harness.quorum_audit import is_running
+from harness.quorum_audit import is_running, report
 from harness.workload import Workload
 
 ROUNDS = 3
@@ -177,12 +177,28 @@ class Run(ChartCase):
         def is_rolled_out() -> bool:
             if not self.values["rollout"]["replaceBrokenPods"]:
                 self.follow_advice()
+            self.repeat_unchecked_shrinking()
             return self.is_rolled_out()
 
         harness.wait_until(slowly(is_rolled_out), CONVERGENCE_SECONDS, "that the rollout completes")
         self.assert_converges(self.count, CONVERGENCE_SECONDS)
         self.emptied = None
         self.note("converged rounds", f"with {self.count} pods")
+
+    def repeat_unchecked_shrinking(self) -> None:
+        """Follows the manual if pods were removed while they were down, and all that remain are no quorum."""
+        count, pods = self.count, self.workload.servers()
+        if self.ordinals() != list(range(count)) or not all(is_running(pod) and report(pod) for pod in pods):
+            return
+        voters, running = self.audit.votes()
+        if max(voters, default=0) <= count or 2 * len(running) > len(voters):
+            return
+        self.apply(replicaCount=max(voters))
+        self.note("restored counts on advice", f"{running} of the voters {voters} were left")
+        goal = len(self.workload.acknowledged) + 2
+        harness.wait_until(slowly(lambda: len(self.workload.acknowledged) >= goal), CONVERGENCE_SECONDS,
+                           "that the restored pods bring the quorum back")
+        self.apply(replicaCount=count)
 
     def follow_advice(self) -> None:
         pods = self.workload.servers()
