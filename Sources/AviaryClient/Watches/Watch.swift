@@ -1,5 +1,6 @@
 public import AviaryWire
 import DequeModule
+import Synchronization
 
 /// Events of one watch, in the order in which they happened.
 ///
@@ -33,6 +34,9 @@ public struct Watch: AsyncSequence, Sendable {
 
     /// Whether an event is buffered or the watch has ended.
     package var hasEvent: Bool { token.queue.events.hasNext }
+
+    /// How often the session has set this watch again, as after a reconnect.
+    package var renewals: Int { token.queue.renewals.load(ordering: .relaxed) }
 
     /// Takes the events that have arrived, without waiting.
     package func drain() -> [WatchEvent] { Array(token.queue.events.drain()) }
@@ -89,6 +93,7 @@ final class WatchToken: Sendable {
 package final class WatchQueue: Sendable {
     let id: WatchID
     let events: EventQueue<WatchEvent>
+    let renewals = Atomic(0)
     private let isOneShot: Bool
 
     init(
@@ -109,6 +114,7 @@ package final class WatchQueue: Sendable {
     }
 
     func offer(_ event: WatchEvent) {
+        if event.kind == .resync { renewals.add(1, ordering: .relaxed) }
         events.offer(event)
         if isOneShot { events.finish() }
     }

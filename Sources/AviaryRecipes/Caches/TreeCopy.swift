@@ -22,7 +22,7 @@ public enum UnreadableNodes: Sendable {
 /// must then be read too, so reading continues in rounds until no transaction is partially applied.
 struct TreeCopy {
     /// The maximum number of read rounds for a non-atomic copy, which could otherwise loop forever
-    /// under a steady stream of writes.
+    /// under a steady stream of writes. Rounds are counted since the last reconnect.
     private static let maximumRounds = 4
     /// An atomic copy fails only after at least this many read rounds and one session timeout.
     private static let minimumAtomicRounds = 64
@@ -86,7 +86,9 @@ struct TreeCopy {
         var hasReloaded = false
         var history = TreeHistory()
         if isAtomic { history.record(events.pending) }
-        for round in 1... {
+        var (round, renewals) = (0, events.renewals)
+        while true {
+            round += 1
             horizon = max(horizon, events.pending.last?.zxid ?? .zero)
             // From round 2 on, an atomic copy rereads all nodes that have changed in one batch,
             // which leaves little time for a write between the reads.
@@ -109,6 +111,7 @@ struct TreeCopy {
             (events.pending, events.needsReload) = ([], false)
             events.collect()
             if isAtomic { history.record(events.pending) }
+            if events.renewals != renewals { (round, renewals) = (0, events.renewals) }
             if settle(wasRead: { isReload || active.contains($0) }) { break }
             if isAtomic ? rewind(in: history) : round >= Self.maximumRounds { break }
             if round >= Self.minimumAtomicRounds, .now > deadline {

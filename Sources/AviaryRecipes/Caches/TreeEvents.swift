@@ -10,6 +10,8 @@ struct TreeEvents: Sendable {
     var pending: [WatchEvent] = []
     /// Whether events may have been missed, which requires a full reload.
     var needsReload = true
+    /// Increases when a reload is needed because of a reconnect, rather than too many events.
+    var renewals: Int { watch?.renewals ?? 0 }
 
     init(_ zk: ZooKeeper, _ root: Path, _ extent: CacheExtent) {
         self.zk = zk

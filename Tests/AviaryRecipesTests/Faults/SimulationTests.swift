@@ -43,6 +43,12 @@ import Testing
         }
     }
 
+    /// In this seed a reader reconnects in each of four read rounds, and the last one sees half a multi.
+    @Test func `reconnects do not make a cache show half a transaction`() async throws {
+        let (text, isWell) = try await simulate("group", "--seed", "506", "--count", "1")
+        #expect(isWell, "\(text)")
+    }
+
     @Test func `a seed leads to the same run each time`() async throws {
         let one = try await simulate("--seed", "7", "--count", "5")
         let other = try await simulate("--seed", "7", "--count", "5")
