@@ -22,6 +22,8 @@ LONGEST_WAIT_SECONDS = 45.0
 LONGEST_RESTART_SECONDS = 120.0
 # Logged when a member has connected to a leader.
 JOINED = re.compile('connected to the leader|Successfully connected to leader')
+# ZOOKEEPER-4394: a follower of Apache ZooKeeper 3.8.0 crashes while it synchronizes, and joins again.
+SYNC_CRASH = re.compile('Exception when following the leader\n.*NullPointerException.*"pif" is null')
 ALWAYS_BUSY = 'while True: pass'
 
 
@@ -44,7 +46,7 @@ class MixedRun:
     def __init__(self, kinds, has_reconfig, directory=None):
         self.kinds, self.has_reconfig = kinds, has_reconfig
         self.gaps, self.faults = [], []
-        self.rejoined = self.lost = 0
+        self.rejoined = self.crashed = self.lost = 0
         self.trees = 'not compared'
         settings = (*SETTINGS, f'reconfigEnabled={str(has_reconfig).lower()}')
         self.ensemble = ensembles.Ensemble(kinds, settings=settings, directory=directory)
@@ -64,7 +66,7 @@ class MixedRun:
             self.faults.append(f'{type(error).__name__}: {error}')
 
     def kill_the_leader(self):
-        joins = self.joins()
+        joins, crashes = self.logged(JOINED), self.logged(SYNC_CRASH)
         with busy_machine():
             self.write_some()
             leader = self.ensemble.wait_for_leader()
@@ -77,7 +79,12 @@ class MixedRun:
         leader.spawn()
         self.wait_until_all_follow()
         # Every member but the new leader connects once.
-        self.rejoined += self.joins() - joins - (len(self.kinds) - 1)
+        rejoins = self.logged(JOINED) - joins - (len(self.kinds) - 1)
+        # A leader of Aviary's must not provoke the crash.
+        is_apaches = self.ensemble.wait_for_leader().kind != ensembles.AVIARY
+        crashed = min(rejoins, self.logged(SYNC_CRASH) - crashes) if is_apaches else 0
+        self.crashed += crashed
+        self.rejoined += rejoins - crashed
 
     def write_some(self):
         for writer in self.writers:
@@ -94,8 +101,8 @@ class MixedRun:
             return leader and f'zk_synced_followers\t{len(self.kinds) - 1}' in leader.try_words('mntr')
         harness.wait_until(all_follow, LONGEST_RESTART_SECONDS, 'that all other members follow the leader')
 
-    def joins(self):
-        return sum(len(JOINED.findall(member.log_text())) for member in self.ensemble.members)
+    def logged(self, pattern):
+        return sum(len(pattern.findall(member.log_text())) for member in self.ensemble.members)
 
     def compare(self):
         """Compares the trees, and counts acknowledged writes that some member doesn't have."""
@@ -120,4 +127,4 @@ class MixedRun:
     def row(self):
         median, longest = (statistics.median(self.gaps), max(self.gaps)) if self.gaps else (math.nan, math.nan)
         return (', '.join(self.kinds), 'on' if self.has_reconfig else 'off', len(self.gaps),
-                f'{median:.2f} s', f'{longest:.2f} s', self.rejoined, self.lost, self.trees)
+                f'{median:.2f} s', f'{longest:.2f} s', self.rejoined, self.crashed, self.lost, self.trees)
