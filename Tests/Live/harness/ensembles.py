@@ -191,6 +191,7 @@ class Ensemble:
         lines = [f'server.{n}=127.0.0.{n if has_observer_masters else 1}:{self.ports.next()}:{self.ports.next()}:'
                  + ('observer' if n in self.observers else 'participant')
                  for n in range(1, len(kinds) + 1)]
+        self.quorum_ports = {n: int(line.split(':')[1]) for n, line in enumerate(lines, 1)}
         self.members = []
         for n, kind in enumerate(kinds, 1):
             own = ('peerType=observer',) if n in self.observers else ()

@@ -23,7 +23,10 @@ LONGEST_RESTART_SECONDS = 120.0
 # Logged when a member has connected to a leader.
 JOINED = re.compile('connected to the leader|Successfully connected to leader')
 # ZOOKEEPER-4394: a follower of Apache ZooKeeper 3.8.0 crashes while it synchronizes, and joins again.
-SYNC_CRASH = re.compile('Exception when following the leader\n.*NullPointerException.*"pif" is null')
+# Matches once it has, and captures the port of the leader under which it crashed.
+REJOINED_AFTER_CRASH = re.compile(
+    r'connected to leader, using address: \S+:(\d+)\n(?:(?!.*connected to leader).*\n)*?'
+    r'.*NullPointerException.*"pif" is null(?=(?:.*\n)*?.*connected to leader)')
 ALWAYS_BUSY = 'while True: pass'
 
 
@@ -66,7 +69,7 @@ class MixedRun:
             self.faults.append(f'{type(error).__name__}: {error}')
 
     def kill_the_leader(self):
-        joins, crashes = self.logged(JOINED), self.logged(SYNC_CRASH)
+        joins, crashes = self.joins(), self.crashes()
         with busy_machine():
             self.write_some()
             leader = self.ensemble.wait_for_leader()
@@ -79,10 +82,8 @@ class MixedRun:
         leader.spawn()
         self.wait_until_all_follow()
         # Every member but the new leader connects once.
-        rejoins = self.logged(JOINED) - joins - (len(self.kinds) - 1)
-        # A leader of Aviary's must not provoke the crash.
-        is_apaches = self.ensemble.wait_for_leader().kind != ensembles.AVIARY
-        crashed = min(rejoins, self.logged(SYNC_CRASH) - crashes) if is_apaches else 0
+        rejoins = self.joins() - joins - (len(self.kinds) - 1)
+        crashed = min(rejoins, self.crashes() - crashes)
         self.crashed += crashed
         self.rejoined += rejoins - crashed
 
@@ -101,8 +102,14 @@ class MixedRun:
             return leader and f'zk_synced_followers\t{len(self.kinds) - 1}' in leader.try_words('mntr')
         harness.wait_until(all_follow, LONGEST_RESTART_SECONDS, 'that all other members follow the leader')
 
-    def logged(self, pattern):
-        return sum(len(pattern.findall(member.log_text())) for member in self.ensemble.members)
+    def joins(self):
+        return sum(len(JOINED.findall(member.log_text())) for member in self.ensemble.members)
+
+    def crashes(self):
+        """Counts only those under an Apache leader, because Aviary must not provoke the crash."""
+        members = self.ensemble.members
+        ports = {self.ensemble.quorum_ports[one.identity] for one in members if one.kind != ensembles.AVIARY}
+        return sum(int(port) in ports for one in members for port in REJOINED_AFTER_CRASH.findall(one.log_text()))
 
     def compare(self):
         """Compares the trees, and counts acknowledged writes that some member doesn't have."""
