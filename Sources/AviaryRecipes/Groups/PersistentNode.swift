@@ -137,7 +137,7 @@ public final class PersistentNode: Sendable {
         return try await supervised(
             { try await body(self) },
             byAll: [
-                { try await self.keep() },
+                { try await self.keep(confirmation) },
                 { try await confirmation.renew(self.confirm) },
                 { if await confirmation.untilExpired() { throw RecipeError.lockLost(nil) } },
             ])
@@ -154,7 +154,9 @@ public final class PersistentNode: Sendable {
     }
 
     /// Creates the node again each time that it is deleted.
-    private func keep() async throws {
+    ///
+    /// - Parameter confirmation: renewed by each create, because writes go through the leader.
+    private func keep(_ confirmation: Confirmation? = nil) async throws {
         while true {
             do throws(ClientError) {
                 try await zk.untilGone(path, czxid: state.withLock { $0.node.stat.czxid })
@@ -165,6 +167,7 @@ public final class PersistentNode: Sendable {
             let data = state.withLock { $0.data }
             let node = try await zk.createOwn(
                 path, data, acl: acl, parents: parents, scope: .background)
+            confirmation?.record(node.sentAt)
             let isOld = state.withLock { state in
                 state.node = node
                 if state.held != nil { state.held = zk.hold(node) }

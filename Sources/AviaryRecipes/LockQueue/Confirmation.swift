@@ -19,6 +19,11 @@ final class Confirmation: Sendable {
 
     var isValid: Bool { .now < deadline }
 
+    /// Records that the leader confirmed the ownership, in reply to a request sent at `time`.
+    func record(_ time: ContinuousClock.Instant) {
+        latest.withLock { $0 = max($0, time) }
+    }
+
     /// Waits until the last confirmation is too old.
     ///
     /// - Returns: false if the task was cancelled first.
@@ -43,8 +48,7 @@ final class Confirmation: Sendable {
             await sleep(until: last + timeout / Self.countInTimeout)
             if Task.isCancelled { return }
             do throws(ClientError) {
-                let confirmed = try await confirm(last)
-                latest.withLock { $0 = max($0, confirmed) }
+                record(try await confirm(last))
             } catch {
                 if Task.isCancelled { return }
                 throw error

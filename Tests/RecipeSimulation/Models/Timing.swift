@@ -3,7 +3,7 @@ import AviaryRecipes
 
 /// What the table of a lock's guarantees says about time.
 extension Recipe {
-    static let timing = [unconfirmedHold, reconnectingHold, sharedConfirmation]
+    static let timing = [unconfirmedHold, reconnectingHold, recreatedMember, sharedConfirmation]
 
     /// Half a timeout without a confirmation ends the body, before another client can hold.
     private static let unconfirmedHold = Recipe(
@@ -59,6 +59,32 @@ extension Recipe {
                     "member \(number) loses its lock")
             }
             try await trial.checkThatNothingIsHeld(by: zk)
+        }
+    }
+
+    /// A member keeps its id even if its node is deleted before each periodic confirmation.
+    private static let recreatedMember = Recipe(
+        name: "recreated", faults: .scripted, nodesLeft: 1
+    ) { trial in
+        try await trial.withMembers { number, zk in
+            guard number == 0 else { return }
+            do {
+                try await MemberGroup(zk, at: Trial.path).withMembership("a") { member in
+                    trial.cables[0]?.connection.reset()
+                    let end = ContinuousClock.now + zk.negotiatedTimeout * 0.6
+                    try await trial.asOperator { other in
+                        while ContinuousClock.now < end {
+                            try await other.retrying(conflicts: [.noNode]) {
+                                () throws(ClientError) in
+                                try await other.delete(member.path)
+                            }
+                            trial.count("deletions")
+                        }
+                    }
+                }
+            } catch RecipeError.lockLost {
+                trial.fail("a member that keeps recreating its node loses its id")
+            }
         }
     }
 
