@@ -7,10 +7,10 @@ again. The table has a row for each composition of three members:
   median,    time from a kill to the next acknowledged write
   longest
   rejoins    times that a member joined a leader again without a kill, because it left or was disconnected
-  crashes    further rejoins, of an Apache follower that crashed while it synchronized with an Apache
-             leader (ZOOKEEPER-4394). The control has them too, and they do not fail the run.
   lost       acknowledged writes that some member doesn't have at the end
   trees      whether all members have the same tree and digests at the end
+  crashes    further rejoins, of an Apache follower that crashed while it synchronized with an Apache
+             leader (ZOOKEEPER-4394). The control has them too, and they do not fail the run.
 
 Members are listed by id. The highest running id usually leads, so the last two take turns. Ensembles of
 Apache servers alone are the control. `apache` is Debian's Apache ZooKeeper 3.8.0. `apache-3.9` runs the
@@ -45,7 +45,7 @@ COMPOSITIONS = [
         (apache, apache, apache))),
     (AVIARY, APACHE, APACHE_39), (APACHE, APACHE_39, AVIARY), (APACHE_39, APACHE, AVIARY), (AVIARY,) * 3]
 SETTINGS_OF_RECONFIG = {'both': (True, False), 'on': (True,), 'off': (False,)}
-ROW = '{:34} {:>8} {:>5} {:>8} {:>8} {:>7} {:>7} {:>5}  {}'
+ROW = '{:34} {:>8} {:>5} {:>8} {:>8} {:>7} {:>5}  {:12} {:>7}'
 
 
 def options_given():
@@ -91,7 +91,7 @@ def run(kinds, has_reconfig, kills, directory):
 
     def show():
         if sys.stdout.isatty():
-            print(ROW.format(*one.row()[:-1], 'running'), end='\r', flush=True)
+            print(ROW.format(*one.row()[:-2], 'running', one.crashed), end='\r', flush=True)
     try:
         one.run(kills, show)
     finally:
@@ -111,8 +111,8 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     chosen, began = compositions(options), time.monotonic()
     folder = pathlib.Path(tempfile.mkdtemp(prefix='aviary-mixed-'))
-    print(ROW.format('members 1, 2, 3', 'reconfig', 'kills', 'median', 'longest', 'rejoins', 'crashes', 'lost',
-                     'trees'))
+    print(ROW.format('members 1, 2, 3', 'reconfig', 'kills', 'median', 'longest', 'rejoins', 'lost', 'trees',
+                     'crashes'))
     results = []
     try:
         for kinds in chosen:

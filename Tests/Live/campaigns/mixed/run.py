@@ -134,4 +134,4 @@ class MixedRun:
     def row(self):
         median, longest = (statistics.median(self.gaps), max(self.gaps)) if self.gaps else (math.nan, math.nan)
         return (', '.join(self.kinds), 'on' if self.has_reconfig else 'off', len(self.gaps),
-                f'{median:.2f} s', f'{longest:.2f} s', self.rejoined, self.crashed, self.lost, self.trees)
+                f'{median:.2f} s', f'{longest:.2f} s', self.rejoined, self.lost, self.trees, self.crashed)
