@@ -34,6 +34,8 @@ POLL_SECONDS = 0.05
 QUOTA = "/zookeeper/quota/clickhouse"
 WRITTEN_PARENT = "/clickhouse/tables/00000000-7a1c-4e5b-9d20-000000000000/01/replicas/replica-01.site.test/parts"
 WRITES_PER_MULTI, MULTIS_IN_FLIGHT = 10, 32
+# A quota costs less than the machine drifts within seconds, so the two cases alternate in many short samples.
+QUOTA_SAMPLES_PER_ROUND, WRITES_PER_SAMPLE = 8, 5_000
 
 
 def cpu_seconds(member: Member) -> float:
@@ -132,14 +134,14 @@ def measure_quota(bench: Bench, member: Member) -> dict[str, list[dict[str, floa
     rows: dict[str, list[dict[str, float]]] = {"without": [], "with": []}
     limits = f"{QUOTA}/zookeeper_limits"
     request(member, operations.create(QUOTA), operations.create(f"{QUOTA}/zookeeper_stats", b"count=0,bytes=0"))
-    for number in range(bench.rounds + 1):
+    for number in range((bench.rounds + 1) * QUOTA_SAMPLES_PER_ROUND):
         for case in in_turn(list(rows), number):
             if case == "with":
                 request(member, operations.create(limits, b"count=1000000000,bytes=-1"))
-            costs = write_costs(member, bench.pick(20_000, 100))
+            costs = write_costs(member, bench.pick(WRITES_PER_SAMPLE, 100))
             if case == "with":
                 request(member, operations.delete(limits))
-            if number:
+            if number >= QUOTA_SAMPLES_PER_ROUND:
                 rows[case].append(costs)
     return rows
 
