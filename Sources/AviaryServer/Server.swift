@@ -45,7 +45,7 @@ package struct Server: Sendable {
         let replayed = data.replayed
         configuration.adopt(data.membership)
         if tls == nil, configuration.encryption.isUsedByClients {
-            // The secure port appears only in the stored dynamic configuration.
+            // Set up TLS now: only the stored dynamic configuration names the secure port.
             authentication = try Self.authentication(configuration) { logger.warning("\($0)") }
             tls = try ClientPortTLS(configuration, logger)
         }
@@ -170,9 +170,9 @@ package struct Server: Sendable {
     /// Call after the client port has been announced.
     package func announceAdminServer() { admin?.announce() }
 
-    /// Accepts Kerberos logins of this server's service from these hosts before they are members.
-    /// An ensemble with one voter needs this to grow, because the second voter must be connected
-    /// before it can be added.
+    /// Accepts Kerberos logins from these hosts before they are members, if the principal has this
+    /// server's service name and realm. An ensemble with one voter needs this to grow, because the
+    /// second voter must be connected before it can be added.
     package func expectMembers(at hosts: [String]) { memberSASL?.expect(hosts: hosts) }
 
     /// Replaces the passwords between members. Links that are open stay open.

@@ -283,8 +283,8 @@ final class ServerDriver: Sendable {
 
     var pauses: Distribution { state.withLock { $0.pauses } }
 
-    /// This server's last logged zxid at the time of the latest election that it won and that may
-    /// have lost writes; nil if there was no such election.
+    /// This server's last logged zxid when it most recently won an election in which writes may
+    /// have been lost; nil if it has won no such election.
     var possibleLoss: Zxid? { lastLoss.withLock { $0 } }
 
     var diskStatistics: DiskStatistics { disk.statistics }

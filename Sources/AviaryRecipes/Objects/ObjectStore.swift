@@ -48,9 +48,10 @@ public struct ObjectStore: Sendable {
         try await zk.first(of: nodes(of: type) { $0 }).map(Codec<Object>.json.read)
     }
 
-    /// The current object, then the newest version after each change. Ends when it is deleted.
+    /// Yields the current object, then the newest version after each change. The sequence ends when
+    /// the object is deleted.
     ///
-    /// - Throws: ``ObjectStoreError/missing(type:id:)`` if it does not exist at first.
+    /// - Throws: ``ObjectStoreError/missing(type:id:)`` if the object does not exist initially.
     public func updates<Object: StoredObject>(
         of type: Object.Type = Object.self, _ id: Object.ID
     ) -> Updates<Object> {
@@ -70,8 +71,8 @@ public struct ObjectStore: Sendable {
         }
     }
 
-    /// All objects of a type, then the newest state after each change, and never a partial
-    /// transaction. Objects that cannot be decoded are logged and left out.
+    /// Yields all objects of a type, then the newest state after each change. A partly applied
+    /// transaction is never visible. Objects that cannot be decoded are logged and left out.
     public func updates<Object: StoredObject>(
         ofAll type: Object.Type = Object.self
     ) -> Updates<[Object]> {
@@ -96,7 +97,7 @@ public struct ObjectStore: Sendable {
     // MARK: writing
 
     /// Runs `body`, then applies all its changes in one transaction, or none. If other clients have
-    /// meanwhile changed an object that it read or wrote, `body` runs again after a backoff.
+    /// meanwhile changed an object that `body` read or wrote, `body` runs again after a backoff.
     ///
     /// - Parameter body: must make its changes only through the transaction that it receives.
     /// - Throws: ``ObjectStoreError``; ``RecipeError/outcomeUnknown(_:)`` if the commit may have been

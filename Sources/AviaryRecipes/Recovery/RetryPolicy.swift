@@ -1,6 +1,7 @@
 public import AviaryClient
 
-/// Which failures `ZooKeeper.withRetries` retries, and how often. It always retries after a lost reply.
+/// Which failures `ZooKeeper.withRetries` retries, and how often. Every policy retries after a lost
+/// reply.
 public struct RetryPolicy: Sendable {
     /// Whether to retry after ``RecipeError/lockLost(_:)`` too.
     public var retriesLostLocks: Bool
@@ -17,7 +18,7 @@ public struct RetryPolicy: Sendable {
         self.backoff = backoff
     }
 
-    /// For work that acquires a lock, leadership or a claim, and should wait for it again after losing it.
+    /// For work that acquires a lock, leadership or a claim, and should reacquire it after a loss.
     public static let includingLostLocks = RetryPolicy(retriesLostLocks: true)
 
     func retries(_ failure: Failure?, afterAttempt attempt: Int) -> Bool {

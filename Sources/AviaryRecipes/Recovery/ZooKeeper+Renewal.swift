@@ -76,8 +76,8 @@ extension ZooKeeper {
     }
 
     /// Runs `body`, and restarts it in the same session after a lost reply. Throws instead if
-    /// `body` has left ephemeral nodes behind, because it would fail to recreate them, and only
-    /// closing the session removes them.
+    /// `body` has left ephemeral nodes behind: a second run would fail to create those nodes, and
+    /// only closing the session removes them.
     private func runWhileUsable<Result: Sendable>(
         _ body: @escaping @Sendable (ZooKeeper) async throws -> Result, repeatable: Bool,
         logger: Logger?
@@ -109,9 +109,9 @@ extension ZooKeeper {
         }
     }
 
-    /// Whether a new session can fix the error. If a node still belongs to an earlier session, this
-    /// method waits until the node is deleted. An ensemble outage can keep that session alive for
-    /// one more session timeout.
+    /// Whether a new session can fix the error. If the error is `nameTaken` and one of the
+    /// `predecessors` still owns the node, this method waits until the node is deleted. An ensemble
+    /// outage can keep that earlier session alive for one more session timeout.
     private func isCuredByRenewal(_ error: any Error, predecessors: [SessionID]) async -> Bool {
         if Failure(error, in: self) != nil {
             return state != .closed && state != .authenticationFailed

@@ -8,8 +8,8 @@ struct MapEntry<Key: MapText, Value: MapText>: Hashable, Sendable {
     let number: Int32
 
     static var persistentNumber: String { "\(Int32.max)" }
-    /// The highest number for a learned entry, leaving a margin below the number used by persistent
-    /// entries.
+    /// The highest sequence number for a learned entry. It leaves a margin below `Int32.max`, which
+    /// marks persistent entries.
     private static var lastNumber: Int32 { .max - (1 << 20) }
 
     /// Parses a node name. Returns nil if the name is not a valid entry.

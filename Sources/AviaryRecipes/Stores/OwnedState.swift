@@ -35,8 +35,8 @@ public struct OwnedState: Sendable {
 
     /// - Parameters:
     ///   - failFast: another session, with a short timeout, for fail-fast keys.
-    ///   - objects: the parent of the objects (`<objects>/<type>/<id>`), if state of missing
-    ///     objects must be refused; nil for no such check.
+    ///   - objects: the parent of the objects (`<objects>/<type>/<id>`). If given, setting the
+    ///     state of an object that does not exist fails; nil disables this check.
     public init(
         _ zk: ZooKeeper, at root: Path, namespace: String, failFast: ZooKeeper? = nil,
         objects: Path? = nil

@@ -156,7 +156,8 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
         own.withLock { $0[entry.key, default: []].append(entry) }
     }
 
-    /// After a lost reply, finds this session's unrecorded entry with the prefix.
+    /// Finds the entry that a create added although its reply was lost: an ephemeral node of this
+    /// session that has the prefix and is not yet in `own`.
     private func findOwn(_ prefix: String) async throws(ClientError) -> String? {
         let names = try await zk.retrying(.background) { () throws(ClientError) in
             try await zk.sync(path)

@@ -53,9 +53,9 @@ extension ZooKeeper {
 }
 
 extension [ACL] {
-    /// The ACL for parent nodes. A node is protected only if its parent has the same ACL, so this
-    /// ACL is used if one of its entries grants read, create and delete. Otherwise it would make
-    /// the parent unusable, and the client's default ACL is used instead.
+    /// The ACL for the parents of a node that has this ACL. The node is protected only if its
+    /// parent has the same ACL, so the result is normally `self`. If no entry grants read, create
+    /// and delete, the parent would be unusable, so the result is the client's default ACL.
     fileprivate var forParents: [ACL] {
         contains { $0.permissions.contains([.read, .create, .delete]) } ? self : ACL.clientDefault
     }

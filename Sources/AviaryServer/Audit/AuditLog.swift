@@ -85,8 +85,8 @@ final class AuditLog: Sendable {
         }
     }
 
-    /// Writes the queued lines, and confirms them to the core. After a failed write nothing is
-    /// confirmed, so that the leader writes those lines instead.
+    /// Writes the queued lines, and reports to the core up to which zxid the audit log is complete.
+    /// After a failed write the core is not notified, so the leader writes those lines instead.
     private func drain(for driver: ServerDriver) {
         let batch = state.withLock { state in
             state.queuedBytes = 0

@@ -162,8 +162,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private func takeTurn() {
         guard let id else { return }
         hasUnseenInput = false
-        // While reading is paused, the client's pings cannot be seen, so a held read counts as
-        // input and keeps the session alive.
+        // While reading is paused (`hasHeldRead`), the server cannot see the client's pings. Report
+        // new input in that case too, so that the session does not expire.
         let (outbox, work) = driver.receive(
             &pending, on: id, hasNewInput: hasNewInput || hasHeldRead)
         hasNewInput = false
@@ -350,7 +350,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         progressAt = Clock.now.monotonicMilliseconds
         // This may complete synchronously, and close the connection.
         channel.writeAndFlush(farewell).whenComplete { _ in
-            // Otherwise TLS keeps waiting for the close_notify of a client that has hung up without one.
+            // Disable half-closure. Otherwise TLS would keep waiting for close_notify from a client
+            // that has disconnected without sending it.
             try? channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: false)
             channel.close(promise: nil)
         }

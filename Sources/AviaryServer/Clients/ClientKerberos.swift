@@ -40,8 +40,8 @@ struct ClientKerberos: KerberosExchange {
         }
     }
 
-    /// Deviation: a client that asks to act as another user is refused. The request never decides its
-    /// identity.
+    /// Deviation: a client that asks to act as another user is refused. The client's identity
+    /// always comes from its principal, never from the authorization id that it requests.
     private func identify(_ principal: String, actingAs wanted: [UInt8]) -> KerberosStep {
         guard let name = names.name(of: principal) else {
             return .refused(reason: "\(principal) has more than two components")

@@ -64,8 +64,8 @@ struct ClientListener: Sendable {
         }
     }
 
-    /// Sets a client socket's options and handlers. The bootstrap could do this too, but its chain
-    /// of futures is a sixth of a connection's cost.
+    /// Sets a client socket's options and handlers. NIO's bootstrap could do this too, but its
+    /// chain of futures would account for a sixth of the cost of a connection.
     private func prepare(_ channel: any Channel, _ queue: HandshakeQueue?) throws {
         try channel.keepFromChildren()
         let loop = channel.eventLoop
@@ -75,8 +75,9 @@ struct ClientListener: Sendable {
         // Read once per event: a second read that finds no data would add noticeably to the cost of
         // every request.
         try options?.setOption(.maxMessagesPerRead, value: 1)
-        // A large reply stays allocated until its last byte is sent, and is only accounted for while
-        // its channel is unwritable.
+        // A large reply stays allocated until its last byte is sent, but counts against the memory
+        // budget only while the channel is unwritable. A low watermark of 1 keeps the channel
+        // unwritable until the whole reply is sent.
         try options?.setOption(.writeBufferWaterMark, value: .init(low: 1, high: 64 << 10))
         let client = ClientConnectionHandler(
             driver: driver, words: words, buffers: own, isPlain: tls == nil)

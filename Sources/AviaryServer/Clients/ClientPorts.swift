@@ -64,7 +64,8 @@ struct ClientPorts: Sendable {
                         + "directory, or set another clientSocket", exitCode: 1)
             }
         }
-        // Open the plain port last: scripts wait for it, and then use the secure one.
+        // Open the plaintext port last: scripts wait until it is open, and then assume that the TLS
+        // port is open too.
         try await open(secure, "secureClientPort", configuration.secureClientEndpoint)
         try await open(
             plain, "clientPort", configuration.clientEndpoint(port: configuration.clientPort))

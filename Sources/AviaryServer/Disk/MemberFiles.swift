@@ -50,8 +50,8 @@ struct MemberFiles: ~Copyable, Sendable {
         try state.save(membership, in: &epochFiles)
     }
 
-    /// Copies the membership for Apache's server and for earlier releases, which look beside the
-    /// `zoo.cfg`.
+    /// Writes a copy of the membership beside the `zoo.cfg`, where Apache's server and earlier
+    /// Aviary releases read it.
     mutating func mirror(_ membership: Membership) throws(StorageError) {
         try membershipFiles?.save(membership)
     }

@@ -4,7 +4,7 @@ import AviarySystem
 import AviaryWire
 import Zab
 
-/// A copy of `StoredMembership` where ZooKeeper keeps the members: beside the `zoo.cfg`.
+/// A copy of `StoredMembership` in the files that ZooKeeper uses, beside the `zoo.cfg`.
 ///
 /// - `zoo.cfg.dynamic.<version>`: the committed configuration. `dynamicConfigFile` in the `zoo.cfg`
 ///   points to this file.

@@ -35,9 +35,9 @@ final class FourLetterWords: Sendable {
         FourLetterWords(whitelist: whitelist, monitor, lists: lists)
     }
 
-    /// Deviation: Aviary's own word, which says what a member without a leader is waiting for. Like
-    /// `srvr` it is always allowed. It is not a line in `srvr`, because scripts compare that answer
-    /// as a whole.
+    /// Deviation: Aviary's own word, which reports what a member without a leader is waiting for.
+    /// Like `srvr`, the word is always allowed. The report is not added to `srvr`, because scripts
+    /// match the entire `srvr` response.
     static let waitingWord = "wait"
 
     func allows(_ word: String) -> Bool { word == Self.waitingWord || whitelist.allows(word) }
@@ -120,8 +120,8 @@ final class FourLetterWords: Sendable {
 
     // MARK: srvr, stat, cons
 
-    /// Deviation: a line is added while the log cannot be written, where Apache would have exited.
-    /// Health checks can rely on no other command than `srvr`.
+    /// Deviation: an extra line in `srvr` while the log cannot be written; Apache would exit
+    /// instead. `srvr` carries the line because it is the only word that health checks can rely on.
     private var logLine: String { driver.isLogWritable ? "" : "Log: not writable\n" }
 
     private func connections(brief: Bool) -> String {

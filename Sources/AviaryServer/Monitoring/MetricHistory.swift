@@ -27,7 +27,7 @@ struct MetricHistory: Sendable {
     /// Oldest first.
     private var marks: [Mark] = []
 
-    /// Call before the statistics are reset.
+    /// Saves the metrics' current totals. Call before the statistics are reset.
     mutating func carry(_ metrics: Metrics) {
         for metric in metrics.list { carried[Name(metric)] = total(metric) }
     }

@@ -6,8 +6,9 @@ package import NIOPosix
 
 /// The sockets of a port: one for each address that its host names resolve to.
 ///
-/// Deviation: Java listens on one address of a name, IPv4's if there is one, and connects to that
-/// one too. A client that tried another address first would find no listener.
+/// Deviation: Apache's server binds only one of a host name's addresses, preferring IPv4, and Java
+/// clients connect to that same address. Aviary binds all of them, because other clients may try a
+/// different address first.
 package struct ListeningSockets: Sendable {
     struct Failure: Error, CustomStringConvertible {
         enum Reason: Hashable {
@@ -120,7 +121,7 @@ private struct Targets: Sendable {
             throw ListeningSockets.Failure(
                 endpoint: endpoint, reason: .unknownName, description: error.description)
         }
-        // An ephemeral port can be bound on only one address.
+        // With port 0, bind only one address: the system would give each socket a different port.
         return endpoint.port == 0 ? Array(addresses.prefix(1)) : addresses
     }
 }

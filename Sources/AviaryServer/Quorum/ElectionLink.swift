@@ -48,8 +48,8 @@ final class ElectionLink: ChannelInboundHandler {
         do {
             try channel.syncOptions?.setOption(.autoRead, value: true)
         } catch ChannelError.ioOnClosedChannel {
-            // Already closed: a server with a smaller id connects only to request a connection
-            // back.
+            // The peer has already closed the connection. This is normal for a server with a
+            // smaller id, which connects only to ask this server to connect back.
         }
     }
 

@@ -20,9 +20,9 @@ package struct HandshakeTrial: Sendable {
     /// after the client's side of the handshake is complete.
     private static let alertTime = TimeAmount.seconds(1)
 
-    /// Tries the new files on the other members, blocking the caller. A member does not prevent the
-    /// reload if it is down, is unreachable with the old files too, or has a certificate that the
-    /// new files revoke.
+    /// Tests the new TLS files by a handshake with each other member, blocking the caller. A failed
+    /// handshake does not prevent the reload if the member is down, is unreachable with the old
+    /// files too, or has a certificate that the new files revoke.
     func checkReload(from old: TLSContext, to new: TLSContext) throws(TLSFileError) {
         let members = driver.state.withLock { $0.core.ensemble?.members } ?? []
         let trials = members.filter { $0.id != own }.compactMap { member in

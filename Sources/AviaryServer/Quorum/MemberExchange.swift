@@ -16,8 +16,8 @@ protocol MemberExchange {
         _ bytes: inout ByteBuffer, isEnd: Bool
     ) throws(MemberRefusal) -> MemberExchangeStep
 
-    /// Puts back consumed bytes that belong to the link, after a `later` step has ended the
-    /// exchange.
+    /// Puts back bytes that the exchange consumed but the link still needs. Called when an
+    /// asynchronous step (`MemberExchangeStep.later`) has ended the exchange.
     func restore(_ bytes: inout ByteBuffer)
 
     /// A description of what the exchange is waiting for; nil if it is waiting for the peer.

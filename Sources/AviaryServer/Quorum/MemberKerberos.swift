@@ -88,7 +88,8 @@ final class MemberKerberos {
         }
     }
 
-    /// Deviation: Apache leaves `_HOST` in a principal that has a realm.
+    /// The service principal of the member at this host. Deviation: Apache does not replace `_HOST`
+    /// if the principal includes a realm.
     private func service(at host: String) -> String {
         settings.keys.memberPrincipal.replacing(
             "_HOST", with: (canonicalNames[host] ?? host).lowercased())
@@ -165,7 +166,8 @@ final class MemberKerberos {
         throw MemberRefusal(reason, answer: AuthenticationPacket(.failed))
     }
 
-    /// Deviation: Apache collects the hosts once, and so refuses a host that `reconfig` has added.
+    /// Why a principal may not log in as a member; nil if it may. Deviation: Apache builds its list
+    /// of allowed hosts only once, and so refuses a host that `reconfig` adds later.
     private func refusal(of text: String, actingAs wanted: [UInt8]) -> String? {
         guard wanted.isEmpty || text.utf8.elementsEqual(wanted) else {
             return "asks to act as another"

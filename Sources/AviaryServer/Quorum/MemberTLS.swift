@@ -42,8 +42,8 @@ struct MemberTLS: Sendable {
 
     /// Why a caller with a trusted certificate may not use this server id; nil if it may.
     ///
-    /// Deviation: Apache accepts every certificate of the CA, even a client's, which then gets all
-    /// data.
+    /// Deviation: Apache accepts any certificate that the CA has signed, so even a client can
+    /// connect as a member and receive all data.
     func refusal(
         of peer: TLSPeer, as server: ServerID, among members: [ServerID: PeerAddress]
     ) -> String? {

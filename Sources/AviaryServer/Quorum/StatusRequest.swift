@@ -4,8 +4,8 @@ import NIOCore
 /// A request for another member's answers to the diagnostic four letter words.
 ///
 /// The request is sent in place of the initial message on the election port, which every member
-/// keeps open and protects with the members' TLS and SASL. Deviation: Apache's servers know no such
-/// protocol version, and close the connection.
+/// keeps open and protects with the members' TLS and SASL. Deviation: Apache's servers do not
+/// recognize the request's protocol version, and close the connection.
 struct StatusRequest {
     /// The requesting member.
     let server: ServerID

@@ -75,8 +75,8 @@ struct Invocation: Sendable {
     init(_ command: Command, _ words: ArraySlice<String>) throws(ShellError) {
         self.command = command
         var words = words
-        // A command without options or a connection takes every word as an argument, since `redo`'s
-        // number may be negative.
+        // If a command has no options and needs no connection, treat every word as an argument.
+        // Otherwise a negative number after `redo` would be parsed as an option.
         var isPastOptions = command.options.isEmpty && !command.needsConnection
         var hasMark = false
         while let word = words.popFirst() {

@@ -5,7 +5,7 @@ import AviaryClient
 /// Source: the messages of org.apache.zookeeper.common.PathUtils.validatePath, 3.9.5.
 enum ShellPath {
     static func checked(_ text: String, isSequential: Bool = false) throws(ShellError) -> Path {
-        // Validate a sequential path with a suffix appended.
+        // For a sequential node, append a digit to stand in for the server's sequence number.
         if let complaint = complaint(isSequential ? text + "1" : text) {
             throw ShellError(complaint)
         }

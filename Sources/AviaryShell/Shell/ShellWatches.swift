@@ -21,9 +21,9 @@ final class ShellWatches {
 
     private struct Printed {
         let event: WatchEvent
-        /// The next unassigned watch number when the event was printed; only watches with lower
-        /// numbers can report the same event. `reporters` holds the numbers of those that already
-        /// have.
+        /// The value of `nextNumber` when the event was printed. Only watches with lower numbers
+        /// existed then, so only they can report the same event. `reporters` holds the numbers of
+        /// the watches that have already reported it.
         let newest: Int
         var reporters: Set<Int>
     }

@@ -41,7 +41,8 @@ final class TreeReader {
                 switch answer {
                 case .reply(let names): level += tree.setChildren(path, names)
                 case .gone: tree.removeNode(path)
-                // Servers before 3.9 return the stat without checking the ACL.
+                // Mark the node as unreadable here too: servers before 3.9 return the stat without
+                // checking the ACL, so only `getChildren` reveals the missing permission.
                 case .forbidden: tree.setNode(path, nil)
                 }
             }

@@ -102,7 +102,7 @@ struct ProtocolChecker {
                     + " \(zxid(replicas[member].log)), and \(zxid(earlier)) was committed before")
         }
         if ledger.holds(log, history.end) { restoredAt = replicas[member].restoredAt }
-        // An abandoned history may reappear from a disk.
+        // A history is no longer abandoned if the new leader still had it on disk.
         abandoned.removeAll { ledger.holds(log, $0) }
         deliver(replicas[member].log, by: member)
     }
@@ -197,7 +197,7 @@ struct ProtocolChecker {
         var reader = JuteReader(proposal.readableBytesSpan)
         do throws(WireError) {
             let transaction = try LogEntry(from: &reader)
-            // Aviary can read a standalone check transaction, but Apache's servers cannot.
+            // Aviary can read a check transaction outside a multi, but Apache's servers cannot.
             if transaction.header.type == .check {
                 fail(
                     .codec, "transaction \(entry.zxid) is a check, which Apache's do not read")

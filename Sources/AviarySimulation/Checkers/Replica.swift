@@ -7,7 +7,7 @@ struct Replica {
     var log = Ledger.Place.start
     /// The end of the durable log.
     var durable = Ledger.Place.start
-    /// The end of the tree.
+    /// The last transaction applied to the tree.
     var tree = Ledger.Place.start
     /// Logged but unapplied transactions, each with its zxid on this server.
     var pending: Deque<(zxid: Zxid, place: Ledger.Place)> = []

@@ -38,9 +38,11 @@ package struct SimulationStatistics: Hashable, Sendable {
         case repairs
         /// How often the ensemble's progress was checked while a minority had a fault.
         case progressChecks
-        /// Members whose data an operator sets aside, so that they can follow.
+        /// Members whose data the simulated operator moved away, as `aviary data set-aside` does,
+        /// so that they could rejoin and sync from a leader.
         case dataSetAside
-        /// How often an operator had to set data aside.
+        /// How often the simulated operator had to restore service, by moving members' conflicting
+        /// or damaged data away, or by restarting clients that were ahead of the kept history.
         case interventions
         /// Disks that were rolled back undetectably. After such a rollback, the checkers permit the
         /// loss of committed transactions.

@@ -8,10 +8,11 @@ struct AvailabilityChecker {
     /// When a fault last began or ended.
     var changedAt: Int64 = 0
     var faults: [Bool] = []
-    /// The version of the latest configuration. A reconfiguration may begin and end between two
-    /// probes.
+    /// The version of the latest configuration, to detect a reconfiguration that began and ended
+    /// between two probes.
     var version: Zxid?
-    /// How many cuts have begun. A link may also heal and be cut again between two probes.
+    /// The number of link cuts so far, to detect a link that healed and was cut again between two
+    /// probes.
     var cuts = 0
     /// Whether no fault was active just before `changedAt`.
     var hadOneFault = false
@@ -105,7 +106,7 @@ extension Simulator {
         if let awaited = availability.awaited,
             end.map({ checker.history.last < min($0, awaited.zxid) }) ?? true
         {
-            // If the outage began with the fault, its three-second allowance has already elapsed.
+            // If progress stopped when the fault began, `progressLimit` has already elapsed once.
             let isFromFault =
                 awaited.since - availability.changedAt <= Self.progressLimit + Self.probeInterval
             // Each running voter with a fault may win one election and then fail to lead, which

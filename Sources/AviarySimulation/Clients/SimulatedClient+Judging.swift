@@ -187,8 +187,8 @@ extension SimulatedClient {
     func receiveNotice(_ notice: WatchNotice, _ zxid: Zxid, _ simulator: Simulator) {
         simulator.note("\(name) hears event \(notice.type) at \(notice.path), zxid \(zxid)")
         simulator.statistics[.eventsReceived] += 1
-        // A newly elected server still sends read-only clients events for the history that it
-        // adopts.
+        // Do not check a read-only client's events: after an election, its server also sends events
+        // for the transactions that the server adopts.
         if isReadOnly { return }
         let wasSet =
             switch WatchEventType(rawValue: notice.type) {

@@ -3,8 +3,9 @@
 enum ApacheHabit: String, CaseIterable {
     /// A leader opens its quorum port only some time after the election has ended.
     case listensLate
-    /// A follower acknowledges each transaction of its leader's history. The three cases send those
-    /// ACKs before the ACK of NEWLEADER, right after it, or once the follower serves.
+    /// A follower acknowledges each transaction of its leader's history. This case sends those ACKs
+    /// before the ACK of NEWLEADER; the next two send them right after it, or once the follower
+    /// serves.
     case acknowledgesHistoryFirst
     case acknowledgesHistoryNext
     case acknowledgesHistoryLast

@@ -39,8 +39,9 @@ extension Simulator {
             guard entry.zxid.epoch == zxid.epoch, let bytes = entry.proposal else { break }
             messages = [.proposal(entry.zxid, bytes), .commit(entry.zxid)] + messages
             place = entry.previous
-            // A fuzzy snapshot is correct only after the later transactions are replayed, so some
-            // disk must keep those transactions.
+            // A fuzzy snapshot is correct only after the later transactions are replayed, so
+            // announce an earlier zxid only in runs that cannot lose the disks holding those
+            // transactions.
             if oneIn(2), entry.zxid > least, !knobs.losesDisks {
                 zxid = Zxid(entry.zxid.rawValue - 1)
             }

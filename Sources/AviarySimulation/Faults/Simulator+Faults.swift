@@ -206,7 +206,8 @@ extension Simulator {
             ("a blocked quorum port", \.portBlockedUntil),
         ]
         let (name, until) = faults[random.below(faults.count)]
-        // Slow links are applied to learners, and their backlog takes a while to build up.
+        // A slow link affects learners, so do not favour the leader. It lasts until all faults end,
+        // because its backlog takes a while to build up.
         let isLink = until == \.linkSlowUntil
         let member = members[(!isLink && oneIn(2) ? leader : nil) ?? random.below(members.count)]
         member[keyPath: until] = max(member[keyPath: until], isLink ? faultsEnd : faultEnd)

@@ -19,13 +19,13 @@ extension Simulator {
         }
     }
 
-    /// The longest pause of all members. Even with the backlog of a slow link added, it stays below
-    /// `syncLimit`.
+    /// The maximum time for which all members are paused together. This time plus the delay of a
+    /// slow link's backlog stays below `syncLimit`.
     private static let maximumJointPause: Int64 = 4_000_000
 
     private func pauseAll(for length: Int64) {
-        // Do not pause during a grace period. A server does not extend one, because a CPU-starved
-        // server would then never act on its timeouts.
+        // Do not pause a server whose timeouts are still deferred after an earlier pause. Servers
+        // do not extend that grace period, or a CPU-starved server would never act on its timeouts.
         if members.contains(where: { $0.server?.timer.isInGrace == true }) { return }
         // A step that is still running would make its member resume later than the others.
         let start = members.map(\.busyUntil).reduce(now, max)

@@ -112,7 +112,8 @@ extension Simulator {
             var restoration = Restoration(.init(recovery: Recovery.Settings(hashSeed: 1)))
             var tree = try restoration.prepare(snapshots: source, logs: source)
             let last = tree.lastProcessedZxid
-            // As if days had passed since the last restore.
+            // Advance the time by a day for each restore, because the new epoch depends on the
+            // clock.
             let days = Int64(1 + statistics[.disksRestored])
             let epoch = try RestoredEpoch.choose(
                 named: nil, after: try NewestZxid.epoch(snapshots: source, logs: source),
@@ -180,7 +181,8 @@ extension Simulator {
             .contains { $0?.verifier.isQuorum(lost) == true }
     }
 
-    /// Whether another ensemble's disk could serve by itself or with empty members.
+    /// Whether a member with this disk from another ensemble could form a quorum, either alone or
+    /// with members that have no data.
     private func couldServe(_ image: SimulatedDisk.Image, at index: Int) -> Bool {
         let files = SimulatedFiles(disk: SimulatedDisk(directory: "foreign", seed: 1))
         files.disk.becomes(image)

@@ -13,7 +13,8 @@ extension Simulator {
                 fail(.shouldNotBeTriggered, "\(id) is sent what it does not expect: \(what)")
             }
         case .steppedDown(.voterAhead(let other, let epoch)):
-            // A damaged voter reports no history, so the leader cannot tell that it has another.
+            // A voter with damaged files reports no history, so the leader cannot detect that the
+            // voter's history differs from its own.
             let voter = Int(other.rawValue) - 1
             let isDamaged = checker.replicas[voter].damagedLog != nil
             if !checker.goTogether(server.member, voter), !isDamaged, !checker.hadRollback {
@@ -39,8 +40,9 @@ extension Simulator {
     var mayHaveTwoHistories: Bool { checker.mayHaveForked || hadOtherHistory }
 
     /// Acts as the operator when the faults are over and some members still do not serve. If the
-    /// protocol requires them to wait, the operator keeps one history, and sets the other members'
-    /// data aside. Clients that are ahead of that history are restarted.
+    /// protocol requires those members to wait, the operator chooses one history to keep, and
+    /// simulates `aviary data set-aside` on members with conflicting or damaged data. Clients that
+    /// are ahead of the kept history are restarted.
     ///
     /// - Returns: whether the operator did anything.
     func keepsOneHistory() -> Bool {
@@ -73,7 +75,8 @@ extension Simulator {
         }
         let hasSetAside = !(others + unusable).isEmpty
         // Servers correctly refuse clients that have seen a later epoch than the kept history has.
-        // Without an operator, that may happen only if an epoch from the clock was not high enough.
+        // Unless the operator has just removed data, a client may be ahead only because a leader
+        // derived its epoch from the wall clock, and that epoch was too low.
         let epoch = members[kept].server?.last.epoch ?? .max
         let mayBeAhead = checker.mayHaveForked && (hasSetAside || epoch >= Self.lowestClockEpoch)
         let ahead = clients.filter { mayBeAhead && $0.lastZxidSeen.epoch > epoch }
@@ -83,10 +86,12 @@ extension Simulator {
         return true
     }
 
-    /// Far above what the elections of a run reach, and below what its clocks give.
+    /// Epochs from this value up were derived from the wall clock. Ordinary elections, which
+    /// increment the epoch, stay far below this value.
     private static let lowestClockEpoch: UInt32 = 10_000
 
-    /// One intervention to get a leader, one for members that are then excluded, and one spare.
+    /// One intervention to get a leader elected, one for members whose data conflicts with that
+    /// leader's, and one spare.
     private static let maximumInterventions = 3
 
     private func isForeign(_ index: Int, to kept: Int) -> Bool {
@@ -120,7 +125,8 @@ extension Simulator {
 
     /// A quorum of voters that have served in the surviving history, and have lost nothing since.
     private var completeQuorum: [ServerID]? {
-        // Rule 8: if another history is present, a voter without transactions counts as recovering.
+        // Rule 8 in docs/protocol.md: if another history is present, a voter without transactions
+        // counts as recovering.
         let group = checker.voters.filter {
             isCompleteVoter($0) && (!hadOtherHistory || checker.replicas[$0].log != .start)
         }

@@ -30,7 +30,7 @@ extension Command {
                 return
             }
         }
-        // A single batch is atomic already.
+        // A subtree that fits into one multi is deleted atomically without `removeRecursive`.
         let size = batch ?? 1000
         let isDone =
             batch == nil && paths.count > size
