@@ -2,7 +2,8 @@
 package struct PodReadiness: Sendable {
     /// The agent's state as JSON, which other pods and the chart's hooks read.
     let agent: String
-    /// Whether the pod counts as ready although it does not serve.
+    /// Whether to report the pod as ready although it is not serving clients, so that a rollout can
+    /// continue without a quorum.
     let unblocksRollout: Bool
 
     /// Supplies the agent's state. The launcher binds this task-local value while it starts a

@@ -59,7 +59,8 @@ public struct ClientConfiguration: Sendable {
     public var eventLoopGroup: (any EventLoopGroup)?
     /// A transport that replaces TCP and TLS, for simulations.
     package var transport: Transport?
-    /// Whether awaited reads are retried after a transient error, as in the sessions of a service.
+    /// Whether awaited reads are retried after a transient error. Set for sessions that are
+    /// replaced automatically when they expire.
     package var retriesReads = false
     /// The servers' request size limit, as inferred by an earlier session.
     package var requestLimit = RequestLimit()

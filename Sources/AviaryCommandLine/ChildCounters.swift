@@ -1,8 +1,8 @@
 package import AviaryClient
 import AviaryText
 
-/// Advances the counters of parents whose children were copied in, so that new sequential nodes do not
-/// collide with the copies.
+/// Advances the sequence counters of parents after their children have been copied from another
+/// tree, so that new sequential nodes do not collide with the copies.
 ///
 /// A sequential node's number is how many nodes were ever created below its parent. No request sets
 /// that count: the count grows by one with each node that is created, even if the node is deleted
@@ -15,8 +15,8 @@ package struct ChildCounters: Sendable {
         package let cause: ClientError
     }
 
-    /// The maximum number of steps for all parents together. More steps would take many minutes and
-    /// fill the servers' logs.
+    /// The maximum number of steps for all parents together. A step advances a counter by creating
+    /// and deleting one child. More steps would take many minutes and fill the servers' logs.
     private static let maximumSteps: Int64 = 10_000_000
     /// The size limit of one request, well below the servers' default limit of 1 MB.
     private static let requestByteCount = 64 << 10
@@ -35,7 +35,8 @@ package struct ChildCounters: Sendable {
 
     /// - Parameter createdChildren: the original's count of children ever created; 0 if it is unknown.
     package mutating func add(_ path: Path, createdChildren: Int64, isContainer: Bool) {
-        // Skip containers: the server deletes an empty container once it has had a child.
+        // Skip containers: advancing the counter creates a temporary child, and the server deletes
+        // an empty container once it has had a child.
         if !isContainer { want(createdChildren, below: path) }
         if let number = path.sequenceNumber, let parent = path.parent {
             want(number + 1, below: parent)

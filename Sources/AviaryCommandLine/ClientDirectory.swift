@@ -8,8 +8,8 @@ struct ClientDirectory {
 
     /// The connect string; nil if the directory does not record one.
     ///
-    /// Earlier releases wrote `servers.txt` only next to the directory, not inside it. A copy of
-    /// such a directory has the servers in the zkCli.sh example at the top of its properties.
+    /// `servers.txt` may be next to the directory instead of inside it, so a copied directory may
+    /// lack it. The fallback is the zkCli.sh example at the top of the properties file.
     var servers: String? {
         for file in ["\(path)/servers.txt", "\(path)/../servers.txt"] {
             if let servers = words(in: file).first { return String(servers) }

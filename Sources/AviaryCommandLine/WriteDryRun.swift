@@ -37,8 +37,8 @@ package struct WriteDryRun: Sendable {
     private struct Place {
         /// The nearest existing node, or the root if that is a chroot which does not exist yet.
         let base: Path
-        /// The attributes of a stand-in node that is first created below `base`, to represent a
-        /// parent that does not have these attributes yet; nil if `base` itself is the parent.
+        /// If the real parent has yet to be created or given its new ACL, the dry run creates a
+        /// stand-in with these attributes below `base`. Nil if `base` itself serves as the parent.
         let standIn: Attributes?
         /// Whether the real run changes the ACL of `base` first. If so, a refusal to create the
         /// stand-in under the current ACL is inconclusive.

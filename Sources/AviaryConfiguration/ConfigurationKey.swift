@@ -4,13 +4,13 @@
 package struct ConfigurationKey: Sendable {
     package enum Use: Sendable {
         case setting(Setting)
-        /// Ignored with a warning, unless the value equals `unless`, which is Aviary's fixed
-        /// behaviour. The reason is printed after "has no effect: ".
+        /// Ignored with a warning. There is no warning for the value `unless`, which describes what
+        /// Aviary always does. The reason is printed after "has no effect: ".
         case none(String, unless: String? = nil)
         /// Ignored silently.
         case silent
-        /// Prevents startup, unless the value equals `unless`, which is Aviary's fixed behaviour.
-        /// The reason is printed after the key and its value.
+        /// Prevents startup. Only the value `unless` is accepted, because it describes what Aviary
+        /// always does. The reason is printed after the key and its value.
         case refused(String, unless: String? = nil)
         /// A family of keys, such as `server.1`, that is parsed separately.
         case family

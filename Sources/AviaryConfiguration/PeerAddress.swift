@@ -52,9 +52,11 @@ package struct PeerAddress: Hashable, Sendable {
 }
 
 extension Membership {
-    /// The members' addresses, corrected with previously known addresses. Another member's wildcard
-    /// address cannot be connected to, so its previous host is used. This server keeps listening on
-    /// a previous wildcard address, and on its old address if it has been removed.
+    /// The members' addresses, corrected from the previous addresses in `known`.
+    ///
+    /// If another member is listed with a wildcard address, which cannot be connected to, its
+    /// previous host is used. If this server was listening on a wildcard address, it continues to.
+    /// If this server has been removed from the ensemble, it keeps its previous address.
     package func peerAddresses(observerMasterPort: Int, known: [PeerAddress]) -> [PeerAddress] {
         let listed = peerAddresses(observerMasterPort: observerMasterPort).map { address in
             guard let before = known.first(where: { $0.id == address.id }),

@@ -34,7 +34,8 @@ package struct PeerLinkSettings: Hashable, Sendable {
     package var maximumOutsiders = 32
     /// The maximum number of learner connections.
     package var maximumLearners = 1024
-    /// How long a learner's connection is held while this server does not yet know that it leads.
+    /// How long to keep a learner's connection waiting if it arrives before this server knows that
+    /// it has won the election.
     package var parkingTime = TimeAmount.seconds(1)
     /// How long to wait for a server with a larger id to connect back before asking it again.
     package var connectBackTime = TimeAmount.seconds(1)

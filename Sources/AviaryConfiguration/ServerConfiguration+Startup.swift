@@ -41,7 +41,7 @@ extension ServerConfiguration {
         return settings
     }
 
-    /// See `MisplacedFiles`.
+    /// Checks for snapshots and logs that were copied one level above or below `version-2`.
     package func checkForMisplacedFiles() throws(StorageError) {
         let inner = [snapshotDirectory, logDirectory].flatMap { Files.names(in: $0) ?? [] }
         for directory in [dataDir, dataLogDir] {
@@ -52,8 +52,8 @@ extension ServerConfiguration {
         }
     }
 
-    /// Refuses to start standalone on an ensemble's data, which would diverge from the ensemble. A
-    /// `zoo.cfg` with one voter means standalone.
+    /// Refuses to start a standalone server on an ensemble member's data, because its writes would
+    /// diverge from the ensemble's. A `zoo.cfg` that lists one voter selects standalone mode.
     package func checkStandaloneStart(on stored: StoredMembership?) throws(StorageError) {
         guard let stored, stored.latest.voters.count > 1, stored.latest.version.counter > 0,
             let listedEnsemble, stored.sharesAddress(with: listedEnsemble),

@@ -6,7 +6,8 @@ extension ServerSettings {
     /// another unit, and would make the whole ensemble refuse writes that grow the tree.
     static let minimumMemoryLimitBytes = 32 << 20
 
-    /// `memoryLimit`, or else the current `MemoryLimit`. Reads files.
+    /// The `memoryLimit` setting, or else the limit that the system currently imposes on this
+    /// process. Looking up the system's limit reads files.
     package var effectiveMemoryLimit: Int {
         memoryLimitBytes > 0 ? memoryLimitBytes : MemoryLimit.own.bytes
     }

@@ -77,8 +77,8 @@ struct Connection: Sendable {
     /// Whether the connection is in `StepEffects.clients` and its outbox has not been taken yet.
     var isListed = false
     var buffers = ConnectionBuffers()
-    /// The work spent on reads that were answered during a commit. It counts against the
-    /// connection's next turn; see `ServerSettings.maximumTurnWork`.
+    /// The work spent on reads that were answered during a commit. It counts against the work limit
+    /// (`ServerSettings.maximumTurnWork`) the next time this connection's input is processed.
     var unchargedWork = 0
     /// Whether to drop unsent replies on close. Set if the session has expired or moved, or this
     /// server has lost its role, because a client that still receives replies assumes that its

@@ -1,8 +1,9 @@
 /// Decides when a driver schedules the core's timer, and what it does when the timer fires. Times
 /// are in monotonic milliseconds.
 ///
-/// A late timer shows that the process was paused or starved. The driver then reads its sockets for
-/// a grace period, or sessions and leaders would time out while their pings are still unread.
+/// A late timer shows that the process was paused or starved of CPU. The driver then reads its
+/// sockets for a grace period before any timeout is checked. Otherwise sessions and leaders would
+/// time out while their pings are still unread.
 package struct CoreTimer: Sendable {
     package enum Action: Hashable, Sendable {
         /// An earlier deadline or a grace period has superseded this timer.

@@ -13,7 +13,7 @@ package struct StepEffects: ~Copyable, Sendable {
         indirect case writeSnapshot(TreeSnapshot)
         /// Answered by `QuorumPeer.Event.epochsSaved`.
         case saveEpochs(accepted: Int64, current: Int64)
-        /// See `QuorumPeer.Effect`.
+        /// Moves damaged files aside; see `QuorumPeer.Effect.quarantine`.
         case quarantine
         indirect case saveSummary(LogSummary)
         /// See `QuorumPeer.Effect.finishRecovery`.
@@ -26,8 +26,8 @@ package struct StepEffects: ~Copyable, Sendable {
         /// Truncates the log after a zxid and deletes later snapshots; answered by `truncated`,
         /// with the reloaded tree. On failure the process must stop.
         case truncate(after: Zxid)
-        /// Replaces all stored state: no entry of the old log may be replayed on top of it.
-        /// Answered by `QuorumPeer.Event.snapshotInstalled`.
+        /// Replaces all stored state with the snapshot. No entry of the old log may be replayed on
+        /// top of the snapshot. Answered by `QuorumPeer.Event.snapshotInstalled`.
         indirect case installSnapshot(TreeSnapshot)
 
         /// Whether pending snapshots are cancelled first, because they contain transactions that

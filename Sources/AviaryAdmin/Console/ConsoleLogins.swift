@@ -12,8 +12,8 @@ final class ConsoleLogins: Sendable {
         let identities: [Identity]
         /// The subject of the certificate used to log in; nil for a password login.
         let certificate: String?
-        /// Whether the credentials are verified or named in an ACL. Logging in proves nothing by
-        /// itself, because any password is accepted.
+        /// Whether the password or certificate was verified, or some ACL names the login's
+        /// identity. Logging in proves nothing by itself: the digest scheme accepts any password.
         let isProven: Bool
         /// When the login was last used, in monotonic milliseconds like all times here.
         fileprivate(set) var usedAt: Int64

@@ -138,8 +138,8 @@ final class EventSubscribers: TreeObserver {
             guard let loop = state.subscribers.values.first?.channel.eventLoop else { return nil }
             let change = Change(type: type, path: path, audience: audience)
             if !state.subscribers.values.contains(where: { $0.access.includes(audience) }) {
-                // No subscriber may see this change. It still used up part of the core's budget of
-                // changes, so `publish` must be scheduled to renew that budget.
+                // No subscriber may see this change. It still counts against the core's rate limit
+                // on reported changes, so schedule `publish` anyway, which resets that limit.
             } else if let index = state.indices[change] {
                 state.changes[index].last = zxid
                 state.changes[index].count += 1

@@ -72,8 +72,8 @@ struct StorageReport {
         let paths = [configuration.snapshotDirectory, configuration.logDirectory]
         let purges = configuration.autopurgeIntervalMilliseconds > 0
         let kept = configuration.autopurgeSnapRetainCount
-        // A purge runs after a new snapshot, and that snapshot counts towards the retained
-        // snapshots.
+        // Predict the next purge. It runs after a new snapshot, which counts towards the retained
+        // snapshots, so one fewer of the existing snapshots will be kept.
         let all = try StoredFile.all(
             snapshots: try PosixFiles(reading: paths[0]), logs: try PosixFiles(reading: paths[1]),
             keeping: purges ? kept - 1 : kept)

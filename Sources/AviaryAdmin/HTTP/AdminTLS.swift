@@ -17,8 +17,8 @@ struct AdminTLS: Sendable {
 
     /// Returns nil if the admin port does not use TLS.
     ///
-    /// Deviation: with the members' keys Apache trusts only the members' CA. Here the superuser's
-    /// client certificate is accepted too.
+    /// Deviation: when the admin port uses the quorum's key store, Apache trusts only the quorum's
+    /// CA. Aviary also accepts the superuser's client certificate.
     init?(
         _ configuration: ServerConfiguration, clients: TLSContext?, on loop: any EventLoop,
         _ logger: Logger

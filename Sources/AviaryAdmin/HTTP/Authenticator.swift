@@ -89,8 +89,8 @@ struct Authenticator: Sendable {
         -> [Identity]?
     {
         let parts = header.split(separator: " ", maxSplits: 1)
-        // Any other scheme either belongs to a proxy or is a bare password; neither should be
-        // logged.
+        // Return early for an unknown scheme, so that it is not logged as a failed login: the
+        // header may be meant for a proxy, or may be a password without a scheme.
         guard let scheme = parts.first.map({ ByteString($0) }),
             ["digest", "ip", "x509", "ensemble"].contains(scheme)
         else { return nil }

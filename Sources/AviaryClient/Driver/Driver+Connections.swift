@@ -213,8 +213,8 @@ extension Driver {
             detail: state.withLock { $0.session.unreachability })
     }
 
-    /// The grace period for a server that refuses connections, because scripts connect right after
-    /// starting a server.
+    /// How long fail-fast waiters tolerate refused connections. A script may connect right after
+    /// starting a server, before the server is listening.
     private static let maximumStartTime = TimeAmount.seconds(2)
 
     /// Fails the fail-fast waiters once connecting is considered hopeless: no host name resolves,

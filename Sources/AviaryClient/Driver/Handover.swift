@@ -2,10 +2,10 @@ import Synchronization
 
 /// A one-shot promise with a single waiting task.
 ///
-/// The task waits as a job on this executor. `give` runs that job inline, and the job only takes
-/// the value and enqueues the task on its own actor. Tasks of one actor therefore resume in the
-/// order in which they were given their values. Continuations do not guarantee that: a resumed task
-/// passes through the global executor, where tasks can be reordered.
+/// The waiting task is held as a job on this executor. `give` runs that job inline, and the job
+/// only reads the value and hops back to the task's own actor. Tasks of one actor therefore resume
+/// in the order in which they were given their values. Continuations do not guarantee that: a
+/// resumed task passes through the global executor, where tasks can be reordered.
 actor Handover<Value: Sendable>: SerialExecutor {
     private enum State {
         case new

@@ -1,8 +1,8 @@
 import Synchronization
 
-/// The server lists that this process has connected to. These lists are known to be correct, so
-/// later sessions wait for their servers indefinitely, and a program that renews expired sessions
-/// survives any outage.
+/// The server lists that this process has connected to. Such a list is known to be correct, so
+/// later sessions that use it have no timeout for their first connection. A program that replaces
+/// its expired sessions therefore survives an outage of any length.
 enum ProvenServers {
     private static let lists = Mutex<Set<[Host]>>([])
 

@@ -1,8 +1,9 @@
 package import AviaryWire
 
 extension Multi {
-    /// A multi's check on a node whose path the next owner will reuse. Only the czxid distinguishes
-    /// the two owners' nodes, and servers cannot check a czxid, so the client does.
+    /// A check that the client still owns a node, such as a lock, whose path the next owner will
+    /// reuse. Only the czxid distinguishes the two owners' nodes. Servers cannot check a czxid, so
+    /// the client compares it before sending the multi.
     struct Fence: Sendable {
         let index: Int
         let node: CreatedNode
@@ -22,7 +23,8 @@ extension Multi {
         missingNodeHandlers[count - 1] = handler
     }
 
-    /// The operations, with the check of each fence that is no longer held rewritten to fail.
+    /// The operations to send. If the client no longer holds a fence's node, the fence's check is
+    /// replaced with one that always fails.
     package var fencedOperations: [MultiRequest.Operation] {
         var multi = self
         for fence in fences where !fence.isHeld() { multi.close(fence) }

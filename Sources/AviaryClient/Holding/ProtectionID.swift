@@ -6,8 +6,8 @@ public struct ProtectionID: Hashable, Sendable, CustomStringConvertible {
     /// 32 hexadecimal digits, in kazoo's format.
     public let hexadecimal: String
 
-    /// Creates a random id. The id starts with a letter, so that Curator sorts node names that
-    /// start with the id after its own names.
+    /// Creates a random id. Its first digit is a letter, so a node name that starts with the id
+    /// sorts after Curator's names, which start with `_c_`.
     public init() {
         let first = "abcdef".randomElement() ?? "a"
         hexadecimal = String(first) + (1..<32).map { _ in Self.digits.randomElement() ?? "0" }

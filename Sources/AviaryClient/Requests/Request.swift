@@ -12,7 +12,8 @@ public struct Request<Reply: Sendable>: Sendable {
     let decode: @Sendable (inout JuteReader, ReplyContext) throws(WireError) -> Reply
     /// Validates a decoded reply.
     var complaint: (@Sendable (Reply) -> ReplyComplaint?)?
-    /// Whether coalescing keeps the first of a node's consecutive changes as well as the last.
+    /// Whether the watch keeps a node's first event, and so its zxid, when it coalesces consecutive
+    /// data changes. Otherwise only the last zxid is kept.
     package var keepsFirstZxid = false
 
     init(

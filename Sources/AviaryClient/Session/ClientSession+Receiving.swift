@@ -122,8 +122,9 @@ extension ClientSession {
         if error == ZooKeeperError.sessionClosedRequireAuth.rawValue {
             end(.authenticationFailed)
         } else if error == ZooKeeperError.sessionExpired.rawValue {
-            // The expiry may never commit if the leader fails, but callers already assume that
-            // their ephemeral nodes are gone.
+            // The session could still survive, if the leader fails before it commits the expiry.
+            // End it anyway: a caller that gets this error assumes that its ephemeral nodes are
+            // gone.
             end(.sessionExpired)
         }
     }

@@ -22,10 +22,12 @@ extension ClientSession {
     /// The timeout of a connection attempt, including the handshake.
     var attemptLimit: TimeAmount { hosts.attemptLimit(negotiatedTimeout) }
 
-    /// The time by which the ensemble, which counts in whole ticks, must have expired the session
-    /// too; nil while connected. Deviation: Java counts from the last packet it received, although
-    /// the server may have received later ones from the client. Source:
-    /// ClientCnxn.expirationTimeout, ZooKeeper 3.9.5.
+    /// When the client declares its session expired; nil while connected. The extra third of the
+    /// timeout allows for the ensemble rounding its own deadline up to a whole tick.
+    ///
+    /// Source: ClientCnxn.expirationTimeout, ZooKeeper 3.9.5. Deviation: this client counts from
+    /// the loss of the connection. Java's counts from the last packet it received, although the
+    /// server may have heard from the client since then.
     private var expiry: NIODeadline? {
         guard settings.configuration.expiresSessionLocally else { return nil }
         return cutOffSince.map { $0 + .nanoseconds(negotiatedTimeout.nanoseconds / 3 * 4) }

@@ -51,7 +51,7 @@ extension ZooCfgReading {
                 message: message, isNote: isNote))
     }
 
-    /// - Parameter key: also supplies the line number, if it is set in the file.
+    /// Adds a warning about a key. `line` defaults to the line of the file that sets the key.
     mutating func warn(_ key: String, _ message: String, line: Int? = nil) {
         warnings.append(
             ConfigurationWarning(

@@ -14,8 +14,8 @@ struct KnownDigests: Sendable {
         return known.contains { $0.digestUser == user } ? false : nil
     }
 
-    /// Identities without password hashes. Any password yields a digest identity, so a known user
-    /// with a wrong password is marked `unverified`.
+    /// The identities without their password hashes. The digest scheme accepts any password, so a
+    /// known user with a wrong password gets the scheme `unverified`, to expose impersonation.
     func redacted(_ identities: [Identity]) -> [Identity] {
         identities.map { identity in
             guard let user = identity.digestUser else { return identity }

@@ -3,7 +3,8 @@ package import AviaryWire
 /// An attempt to authenticate, on any port.
 package struct LoginAttempt: Hashable, Sendable {
     package let scheme: ByteString
-    /// The user name. It is empty for unknown users, so that attackers cannot invent names.
+    /// The user name. It is empty for all unknown users, so that an attacker cannot fill the
+    /// throttle's table by trying made-up names.
     package let user: ByteString
     package let remote: RemoteAddress
 
@@ -25,7 +26,8 @@ package struct LoginThrottle: Sendable {
     package static let burst: Int64 = 20
     /// One more attempt is allowed this often.
     static let intervalMilliseconds: Int64 = 250
-    /// The maximum number of tracked keys. Further addresses share one allowance for each user.
+    /// The maximum number of tracked (address, user) pairs. Once the table is full, all untracked
+    /// addresses share one allowance of attempts per user.
     private static let maximumKeys = 10_000
 
     /// The time at which each key regains its full allowance of attempts.

@@ -58,7 +58,8 @@ extension ServerCore {
             countRefusedCredential()
             refuseSASL(xid, on: slot, reply: &reply)
         case .busy:
-            // Close without a reply, because clients treat an authentication error as final.
+            // Close without a reply, so that the client retries. It would treat an authentication
+            // error as final.
             close(slot, .authenticationFailed(scheme: SASLPolicy.scheme))
         }
         swap(&reply, &connections[slot].outbox)

@@ -19,7 +19,7 @@ struct AuditTag: Sendable {
     var isLeaders: Bool
     /// The zxid up to which `writer` had written its audit lines.
     var written: Zxid
-    /// Some member had written the audit lines of every change up to this zxid.
+    /// The zxid up to which every change had been written to at least one member's audit log.
     var covered: Zxid
     var author: AuditAuthor
 

@@ -26,7 +26,8 @@ struct AuditTracker: ~Copyable, Sendable {
     /// The limit on standby entries. Above it, the oldest lines are written immediately.
     private static let maximumStandby = 200_000
 
-    /// Identifies this process. Changes if the process skips any transaction.
+    /// The id of this process in audit tags. It changes whenever the process may have skipped
+    /// transactions; see `treeReplaced`.
     private(set) var writer: Int64
     /// Pending requests, in the order in which they become transactions.
     var requests = Backlog<Request>()
@@ -41,7 +42,8 @@ struct AuditTracker: ~Copyable, Sendable {
     init(seed: UInt64) { writer = Int64(bitPattern: seed) }
 
     /// Changes the writer id. A new tree may contain changes from this server's clients that this
-    /// server never applied, and it must not confirm their audit lines.
+    /// server never applied or audited. Under the old id, its next confirmation would cover those
+    /// changes too, and the other members would drop their copies of the audit lines.
     mutating func treeReplaced() { writer &+= 1 }
 
     // MARK: Leading
@@ -103,8 +105,9 @@ struct AuditTracker: ~Copyable, Sendable {
         confirmed.removeAll(keepingCapacity: true)
     }
 
-    /// A new leader writes the former leader's unconfirmed lines. If the same server leads again it
-    /// may have restarted, in which case only its learners still have those lines.
+    /// Takes over the audit lines that the previous leader never confirmed. Normally the new leader
+    /// writes them. If the same server is re-elected, its learners write them, because the leader
+    /// may have restarted and lost them.
     mutating func beginServing(
         under next: ServerID, isLeading: Bool, epoch: UInt32, into effects: inout StepEffects
     ) {

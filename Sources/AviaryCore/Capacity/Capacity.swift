@@ -1,11 +1,12 @@
 /// The policy by which long-lived tables release capacity after a load spike.
 @usableFromInline
 package enum Capacity {
-    /// Capacity below this is kept: a busy server's queues fill and drain many times a second.
+    /// A table that has allocated at most this many bytes is never shrunk. A busy server's queues
+    /// fill and drain many times a second, and would otherwise be reallocated each time.
     @usableFromInline static let bytesKept = 128 << 10
 
-    /// Whether less than an eighth is used. The remaining elements can double before the table
-    /// grows again, so shrinking costs amortised O(1) per removal.
+    /// Whether a table should shrink: it exceeds `bytesKept` and is less than one-eighth full. A
+    /// shrunk table has room for twice its elements, so shrinking costs amortised O(1) per removal.
     @inlinable
     static func isSpare(_ capacity: Int, for count: Int, of stride: Int) -> Bool {
         capacity * stride > bytesKept && count < capacity / 8

@@ -22,8 +22,8 @@ struct FreeList: Sendable {
 }
 
 extension ContiguousArray {
-    /// Removes trailing vacant elements, except for `kept` of them. Amortised O(1) if all of them
-    /// are removed each time.
+    /// Removes trailing vacant elements, leaving up to `kept` of them. Amortised O(1) if `kept` is
+    /// always 0.
     mutating func cutEnd(keeping kept: Int = 0, while isVacant: (Element) -> Bool) {
         var end = count
         while end > 0 && isVacant(self[end - 1]) { end -= 1 }

@@ -11,9 +11,9 @@ package struct MemoryBudget: Hashable, Sendable {
     package let bufferBytes: Int
     /// The budget for committed proposals that are kept to synchronize learners.
     package let historyBytes: Int
-    /// The size at which the tree stops growing; nil if it never does.
+    /// The tree size above which writes that grow the tree are refused; nil for no limit.
     package let treeBytes: Int?
-    /// The tree's share of the limit, even if it may grow beyond it.
+    /// The tree's share of the memory limit, whether or not `treeBytes` enforces that share.
     private let treeShareBytes: Int
 
     /// - Parameter limitBytes: 0 if it is unknown.
@@ -22,8 +22,8 @@ package struct MemoryBudget: Hashable, Sendable {
         self.limitBytes = limitBytes > 0 ? limitBytes : nil
         bufferBytes = min(limit / 4, settings.maximumBufferBytes)
         historyBytes = min(limit / 32, Self.maximumHistoryBytes)
-        // Headroom for nodes copied during a snapshot, the reserve of a full tree, and allocator
-        // overhead.
+        // Headroom for nodes copied during a snapshot, the small writes that a full tree still
+        // accepts, and allocator overhead.
         let slack = limit / 8
         let rest =
             limit - bufferBytes - historyBytes - min(limit / 8 * 3, Self.processBytes) - slack
@@ -31,8 +31,8 @@ package struct MemoryBudget: Hashable, Sendable {
         treeBytes = limitBytes > 0 && settings.refusesGrowthWhenFull ? rest : nil
     }
 
-    /// Above this many bytes of unsent replies, pending requests and their expected replies, pipelined
-    /// requests and large reads wait.
+    /// The budget for unsent replies, pending requests and their expected replies. While it is
+    /// exceeded, pipelined requests and large reads must wait.
     var replyBytes: Int { bufferBytes / 4 }
 
     /// The budget for requests that are read ahead from clients with unread replies.

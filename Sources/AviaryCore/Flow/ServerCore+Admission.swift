@@ -42,9 +42,10 @@ extension ServerCore {
         return mayBeRefused ? verdict(on: frame, slot) : .admit
     }
 
-    /// Whether clients that do not pipeline may still read while the buffers are full. They are
-    /// throttled only once unsent output reaches twice the limit, or another connection has been
-    /// throttled for long: otherwise they could keep the buffers full forever and starve it.
+    /// Whether reads from clients that do not pipeline are still admitted while the buffers are
+    /// full. This exemption ends when unsent output exceeds twice its budget, or a connection has
+    /// been throttled for too long. Otherwise such reads could keep the buffers full forever and
+    /// starve the throttled connections.
     private var admitsLoneReads: Bool {
         if buffers.usage.unsent > 2 * buffers.budget.replyBytes { return false }
         for id in throttle.held where connections.contains(id) {

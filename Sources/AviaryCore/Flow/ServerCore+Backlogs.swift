@@ -14,10 +14,10 @@ extension ServerCore {
             > buffers.budget.replyBytes
     }
 
-    /// Accounts for a driver's buffers.
+    /// Counts the driver's buffers for a connection against the memory budget.
     ///
-    /// - Returns: how many bytes of input the driver may buffer, until the connection is listed
-    ///   again; nil if the connection is closing, and its input is ignored.
+    /// - Returns: how many bytes of input the driver may buffer until the connection next appears
+    ///   in `StepEffects.clients`; nil if the connection is closing, and its input is ignored.
     package mutating func report(
         _ report: BacklogReport, of id: ConnectionID, at now: Now, into output: inout StepEffects
     ) -> Int? {

@@ -41,8 +41,9 @@ extension ServerCore {
         buffers.budget.ceilingBytes(treeBytes: tree.memoryBytes + tree.cacheBytes)
     }
 
-    /// The largest multiRead reply that is allowed now. ClickHouse reads thousands of rows at once,
-    /// so a reply may be as large as the tree, if half of the free buffer memory holds it.
+    /// The current size limit of a multiRead reply. ClickHouse reads thousands of rows at once, so
+    /// a reply may be as large as the tree, provided that it fits in half of the free buffer
+    /// memory.
     var multiReadLimitBytes: Int {
         let allowed = min(tree.memoryBytes, (bufferCeilingBytes - buffers.usage.total) / 2)
         return min(settings.maximumMultiReadBytes, max(settings.maximumListingBytes, allowed))

@@ -19,7 +19,8 @@ extension ServerCore {
         package let next: Next
         /// With `close`: reset the connection rather than deliver a long backlog.
         package var discardsBacklog = false
-        /// With `wait`: the wait depends on other clients and may be long, so read ahead for pings.
+        /// With `wait`: keep reading the socket, so that the client's pings are noticed. The wait
+        /// depends on other clients and may be long.
         package var readsAhead = false
     }
 
@@ -46,14 +47,14 @@ extension ServerCore {
         return Outbox(bytes: bytes, next: next, readsAhead: next == .wait && areBuffersFull)
     }
 
-    /// Whether a connection's outbox is still to be taken. If its socket is unwritable, the driver
-    /// calls `report` instead.
+    /// Whether the driver has yet to take a connection's outbox. While the socket is unwritable,
+    /// the driver calls `report` instead of `takeOutbox`.
     package func isListed(_ id: ConnectionID) -> Bool {
         connections.contains(id) && connections[id.slot].isListed
     }
 
-    /// Whether a connection must be reset if it has a backlog. If so, the driver takes its outbox
-    /// even while it is unwritable.
+    /// Whether a connection must be reset if it has unsent output. If so, the driver calls
+    /// `takeOutbox` even while the socket is unwritable.
     package func discardsBacklog(_ id: ConnectionID) -> Bool {
         connections.contains(id) && connections[id.slot].discardsBacklog
     }
@@ -74,7 +75,8 @@ extension ServerCore {
 
     /// Closes a connection after its outbox has been sent.
     mutating func close(_ slot: UInt32, _ end: ConnectionEnd) {
-        // A client that has closed its session cannot be misled by late replies.
+        // Unsent replies may be discarded below, because they would suggest that the session is
+        // still alive. That is unnecessary if the client closed the session itself.
         let hasLeft = connections[slot].phase == .ending || connections[slot].end == .sessionOver
         if connections[slot].end == nil {
             connections[slot].end = end

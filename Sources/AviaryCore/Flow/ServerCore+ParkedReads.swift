@@ -20,9 +20,9 @@ extension ServerCore {
         throttle.wait(.frame([UInt8](copying: frame), expected: expected), on: &connections[slot])
     }
 
-    /// Answers the queued requests up to the connection's next write. They must not observe that
-    /// write, so they can be deferred until the client reads its replies only if no write is queued
-    /// behind them.
+    /// Answers the queued requests up to the connection's next write. If the client is slow to read
+    /// its replies, the requests are deferred, unless a write is queued behind them: a deferred
+    /// read could wrongly observe that later write.
     mutating func answerWaiting(on slot: UInt32, reply: inout ByteBuffer) {
         let mayDefer = connections[slot].parkedCount == connections[slot].waiting.count
         let workBefore = turnWork

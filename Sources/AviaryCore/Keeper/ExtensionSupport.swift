@@ -3,13 +3,14 @@ import Zab
 
 /// Which members are known to support Keeper's extensions.
 ///
-/// A learner reports its list when it begins to serve, and the leader answers with the merged list.
-/// The knowledge therefore outlasts a member's absence, a restart and a change of leader.
+/// A learner sends its list of such members when it begins to serve, and the leader replies with
+/// the merged list. The list therefore survives a member's downtime, a restart and a change of
+/// leader.
 struct ExtensionSupport: Sendable {
     private let own: ServerID
     /// The members known to support the extensions, sorted, including this server.
     private(set) var supporters: [ServerID]
-    /// The latest link of each of this server's learners, and whether it has reported support there.
+    /// Each learner's latest link, and whether the learner has reported support over that link.
     private var links: [ServerID: (id: LinkID, hasReported: Bool)] = [:]
     /// Members that this leader has found to lack support. This overrides other members' reports.
     private var lacking: Set<ServerID> = []
@@ -19,7 +20,7 @@ struct ExtensionSupport: Sendable {
         supporters = [own]
     }
 
-    /// The links of the learners that understand the list, in a deterministic order.
+    /// The links of the learners that can decode the list of supporters, in a deterministic order.
     var audience: [LinkID] {
         links.sorted { $0.key < $1.key }.filter(\.value.hasReported).map(\.value.id)
     }
@@ -30,8 +31,8 @@ struct ExtensionSupport: Sendable {
         supporters.removeAll { $0 != own && !members.contains($0) }
     }
 
-    /// Stops counting the leader as a supporter until it answers this learner's report, because it
-    /// may have been downgraded.
+    /// Removes the leader from the supporters until it answers this learner's report. The leader
+    /// may have been downgraded to a version without the extensions.
     mutating func forget(leader: ServerID) { supporters.removeAll { $0 == leader } }
 
     mutating func adopt(_ leadersList: [ServerID]) {
@@ -56,7 +57,8 @@ struct ExtensionSupport: Sendable {
     mutating func merge(_ list: [ServerID], of server: ServerID, members: [ServerID]) {
         if server == own { return }
         if list.contains(server) { lacking.remove(server) } else { lacking.insert(server) }
-        // A server that is about to be added connects before it is a member.
+        // Accept the sender even if it is not a member: a joining server connects before the
+        // reconfiguration adds it.
         let reported = list.filter { $0 == server || members.contains($0) }
         supporters = Set(supporters + reported).subtracting(lacking).sorted()
     }

@@ -40,7 +40,8 @@ private struct Subtree {
 extension WritePreparer {
     /// Writes a delete for each node, children first, and then a check that marks their end.
     ///
-    /// - Parameter request: its version is the limit on the number of nodes, unsigned.
+    /// - Parameter request: its `version` field carries the maximum number of nodes to delete, as
+    ///   an unsigned number.
     /// - Throws: `notEmpty` above that limit, or if the transaction would exceed `jute.maxbuffer`.
     mutating func prepareRemoveRecursive(
         _ request: borrowing VersionRecord, for requester: Requester, in tree: borrowing DataTree,
