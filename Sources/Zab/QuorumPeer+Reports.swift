@@ -89,8 +89,8 @@ extension QuorumPeer {
         case disconnectedLearner(ServerID?, LinkID, DisconnectReason)
         /// Another server's history has diverged from this one's: neither follows the other.
         case conflict(Conflict)
-        /// Like `conflict`, but only the other server has a leader, so this server stays out of the
-        /// ensemble.
+        /// Like `conflict`, but the other server has a leader and this server does not. This server
+        /// cannot follow that leader, so the ensemble runs without this server.
         case excluded(Conflict)
         /// This server is bootstrapping an ensemble without these absent voters.
         case foundedWithout([ServerID])

@@ -43,7 +43,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// An epoch that the next epoch must exceed. A voter reported it after this server had already
     /// chosen a lower epoch.
     private var epochToPass: Int64 = 0
-    /// How many consecutive roles ended before this server began serving.
+    /// How many consecutive attempts to lead or follow failed before this server began serving.
     private var failures = 0
     /// The leader that a reconfiguration designated, which needs no election.
     private var appointed: ServerID?
@@ -274,11 +274,12 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// not lead with an older version. A server that has a leader gets its configurations from that
     /// leader instead.
     ///
-    /// Rule 8 applies. A member without transactions conflicts with no history, so its member list
-    /// may come from a different history. Members with data therefore do not adopt that list, and
-    /// the list of a serving ensemble replaces it. Once a member without transactions has a history
-    /// id, it accepts a different history's list only from a leader, and no list from an empty
-    /// member, which may be relaying one.
+    /// Rule 8 applies. An empty member (one without transactions) conflicts with no history, so its
+    /// member list may come from a different history. Members with data therefore do not adopt an
+    /// empty member's list, and an empty member replaces its list with that of a serving ensemble.
+    /// Once an empty member has a history id, it accepts a different history's list only from a
+    /// leader. It also ignores empty members that have no history id, because they may be relaying
+    /// a different history's list.
     ///
     /// Source: FastLeaderElection's WorkerReceiver.run, ZooKeeper 3.9.5.
     private mutating func adoptMembers(
@@ -369,8 +370,9 @@ package struct QuorumPeer: ~Copyable, Sendable {
     ) {
         lastStepDownReason = reason
         effects.append(.report(.steppedDown(reason)))
-        // Record the commit point now, since no further heartbeat will. After a restart, this
-        // server needs it to refuse the same leader again.
+        // Record the commit point now, since no further heartbeat will. If this server has just
+        // refused a leader that lacks committed transactions, it needs the commit point to refuse
+        // that leader again after a restart.
         durable.noteCommitted(into: &effects)
         switch reason {
         case .committedMissing, .epochPassed:

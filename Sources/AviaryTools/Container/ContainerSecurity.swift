@@ -64,7 +64,7 @@ struct ContainerSecurity {
         }
     }
 
-    /// - Returns: whether TLS is enabled for this side.
+    /// - Returns: whether TLS is enabled for `side` (client or quorum connections).
     private mutating func readTLS(
         _ variables: inout ContainerVariables, _ side: String, clientAuth: String, prefix: String
     ) throws -> Bool {

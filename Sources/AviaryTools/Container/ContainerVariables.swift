@@ -66,7 +66,8 @@ struct ContainerVariables {
         consulted.formUnion(names + names.map { "\($0)_FILE" })
     }
 
-    /// Skips the variables of a feature that is off, and warns of them unless `flag` turns it off explicitly.
+    /// Skips the variables of a disabled feature. Warns about those that are set, unless the
+    /// variable `flag` disables the feature explicitly.
     mutating func skip(_ names: [String], without flag: String) throws {
         skip(names)
         let given = names.flatMap { [$0, "\($0)_FILE"] }.filter { values[$0] != nil }
@@ -83,7 +84,8 @@ struct ContainerVariables {
     ///
     /// - Throws: if an unsupported variable concerns security, or lists the members.
     func unsupported() throws -> [String] {
-        // Kubernetes sets these for a Service named zoo, or zookeeper-something.
+        // Ignore the variables that Kubernetes injects for Services with names such as `zoo` or
+        // `zookeeper-headless`.
         let names = ["ZOO_", "ZOOKEEPER_"].flatMap(unread).filter { name in
             !name.contains("_SERVICE_") && name.firstMatch(of: /_PORT_\d+_/) == nil
                 && values[name]?.hasPrefix("tcp://") != true

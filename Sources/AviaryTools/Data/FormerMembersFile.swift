@@ -3,7 +3,7 @@ import AviarySystem
 import AviaryWire
 import Zab
 
-/// The tools' access to the `FormerMembers` of a `dataDir`.
+/// Reads and writes the `former-members` file in a `dataDir`; see `FormerMembers`.
 struct FormerMembersFile {
     private let dataDir: String
 
@@ -21,9 +21,10 @@ struct FormerMembersFile {
 
     /// The latest membership known to the server that owns these snapshot files.
     ///
-    /// A server that started from the former members stores them as an initial version, which does
-    /// not override a `zoo.cfg`. In that case the former members are returned, since only their
-    /// file shows that the list comes from a reconfiguration.
+    /// A server that starts with the list in `former-members` saves that list in its `membership`
+    /// file with a version whose counter is 0. Such a version looks like a static configuration,
+    /// and does not override a `zoo.cfg`. In that case this returns the list in `former-members`,
+    /// whose version still shows that it came from a reconfiguration.
     func latest(with files: borrowing some FileSystem & ~Copyable) throws(StorageError)
         -> StoredMembership?
     {

@@ -209,7 +209,8 @@ package struct LogCommand: ParsableCommand {
                 }
                 return
             } catch {
-                // While a log is being written, a page may become visible before the previous one.
+                // Retry, because a log that is being written can briefly look corrupt: a page may
+                // become visible before the previous one.
                 guard follow, error.code == .corrupt, looks < 10 else { throw error }
                 looks += 1
                 Clock.sleep(milliseconds: 100)

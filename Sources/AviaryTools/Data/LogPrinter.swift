@@ -67,7 +67,7 @@ struct LogPrinter {
         return [Words.dataLength(bytes), Words.data(bytes)]
     }
 
-    /// A multi with an error in it changed nothing.
+    /// Whether a multi failed: if any part is an error, no part was applied.
     private func isRefused(_ parts: [Txn.Part]) -> Bool { parts.contains { $0.type == .error } }
 
     // MARK: JSON

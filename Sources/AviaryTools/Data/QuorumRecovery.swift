@@ -11,10 +11,10 @@ import Zab
 
 /// Forces a stopped member to become the only voter, and keeps its directory locked while doing so.
 ///
-/// The new membership's version is in a higher epoch than the lost members can have reached. So
-/// neither their membership nor an old `zoo.cfg` overrides it, and clients that have seen their
-/// transactions are not rejected. A new history id keeps the lost members from joining the survivor
-/// if they return.
+/// The new membership's version is in a higher epoch than the lost members can have reached. As a
+/// result, neither the old membership nor an old `zoo.cfg` overrides the new membership, and
+/// clients that have seen the lost members' transactions are not rejected. A new history id keeps
+/// the lost members from joining the survivor if they return.
 struct QuorumRecovery: ~Copyable {
     let survivor: EnsembleConfiguration.Member
     /// All other members, including the members of an uncommitted reconfiguration.

@@ -158,8 +158,8 @@ package struct RestoreCommand: ParsableCommand {
         of server: ServerDirectories, _ source: ServerDirectories, _ files: borrowing ServerFiles,
         logged: EnsembleConfiguration?
     ) throws(StorageError) -> RestoredMembers {
-        // A restored subtree is data for another purpose, so the backup's membership does not
-        // apply.
+        // Restoring only a subtree does not recreate the original ensemble, so the backup's
+        // membership does not apply.
         let stored =
             subtree == nil
             ? try FormerMembersFile(in: source.outerDataDir).latest(with: files) : nil

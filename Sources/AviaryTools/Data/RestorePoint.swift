@@ -48,8 +48,8 @@ struct RestorePoint: ParsableArguments {
         }
     }
 
-    /// Refuses a time after a backup was taken, or in the future: the source would supply an older
-    /// state than the one asked for.
+    /// Rejects a `--to-time` that is later than the backup, or in the future, because the restored
+    /// state would be older than requested.
     ///
     /// - Parameters:
     ///   - last: the last transaction up to that time.

@@ -146,7 +146,8 @@ extension SetAside {
         }
     }
 
-    /// Whether logs were set aside in a dataDir before, which shows that its server logs there.
+    /// Whether a dataDir's set-aside directories contain transaction logs, which shows that the
+    /// server keeps its logs in the dataDir.
     private static func hasLogs(in dataDir: String) -> Bool {
         names(in: dataDir).contains {
             (Files.names(in: "\(dataDir)/\($0)") ?? []).contains(where: LogFile.isLog)

@@ -108,7 +108,8 @@ struct SubtreeRestore: Sendable {
         return changes
     }
 
-    /// The sequence counters that are still behind after the changes.
+    /// Plans how to advance the live sequence counters that will still be lower than the backup's
+    /// after `changes` are applied.
     func planCounters(after changes: [Change], _ zk: ZooKeeper) async throws(ClientError)
         -> ChildCounters.Plan
     {

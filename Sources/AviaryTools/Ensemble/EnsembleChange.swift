@@ -118,8 +118,8 @@ extension EnsembleConfiguration {
                 : "there is a member \(new.id) already; a new server needs an id of its own")
     }
 
-    /// The existing member with the role of `listed`, or `listed` itself if it is new. `listed` may
-    /// omit the client addresses, but must not change any address.
+    /// Returns the existing member with its role changed to that of `listed`, or `listed` itself if
+    /// it is new. `listed` may omit the client addresses, but must not change any address.
     fileprivate func keepingAddresses(of listed: Member) throws -> Member {
         guard let member = member(listed.id) else { return listed }
         guard member.matches(listed) else {

@@ -11,7 +11,8 @@ struct EnsembleJournal: Sendable, Equatable {
     static let path: Path = "/zookeeper/config/change"
 
     let command: String
-    /// The members before the change, with their version, and after each step.
+    /// The configuration before the change (including its version), followed by the configuration
+    /// after each step.
     let history: [EnsembleConfiguration]
 
     var bytes: [UInt8] {

@@ -41,8 +41,8 @@ struct EnsembleRun: Sendable {
         let leader = survey.servers.map(\.facts.now).first { $0.mode == "leader" }
         var handsOver = triesHandOver && leader?.version?.isAviary == true
         if case .transfer(to: .some) = change {
-            // A named successor needs all voters to be Aviary servers: Apache's do not favour it in
-            // the election.
+            // A hand-over to a specific successor works only if all voters run Aviary, because
+            // Apache servers do not favour the successor in the election.
             let followers = survey.servers.map(\.facts.now).filter { $0.mode == "follower" }
             handsOver = handsOver && followers.allSatisfy { $0.version?.isAviary == true }
         }

@@ -6,7 +6,7 @@ import NIOPosix
 /// Probes the TLS setup of one client port, on Aviary or Apache. No session is opened.
 struct PortProbe: Sendable {
     let host: Host
-    /// The probing client's settings; without files it is anonymous.
+    /// The probing client's TLS settings. Without key files, the client presents no certificate.
     let client: TLSSettings
 
     private static let limit = TimeAmount.seconds(5)

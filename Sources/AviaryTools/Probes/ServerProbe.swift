@@ -92,7 +92,7 @@ struct ServerProbe: Sendable {
         _ words: [String], _ endpoint: MemberLocator.Endpoint, into sample: inout MemberSample
     ) async {
         for word in words {
-            // A server that has just started has no digests to list.
+            // An empty answer to `hash` is valid: a server that has just started has no digests.
             if let answer = await answer(to: word, endpoint, sample),
                 !answer.isEmpty || word == "hash"
             {

@@ -80,7 +80,7 @@ extension OpCode {
         }
     }
 
-    /// Whether the request may have changed state if its reply was lost.
+    /// Whether the request can change state, so that a lost reply leaves its outcome unknown.
     package var changesData: Bool {
         switch kind {
         case .write: self != .sync

@@ -1,4 +1,4 @@
-/// Coalesces the commits in one socket read, so that they take one step.
+/// Coalesces the commits in one socket read, so that the learner handles them as one message.
 ///
 /// The commits are delivered after the proposals that arrived between and after them. That is safe,
 /// because a commit refers only to earlier proposals.

@@ -42,10 +42,12 @@ package struct PacketBuffer: Sendable {
         }
     }
 
-    /// Parses a learner's messages into one list per step, and coalesces ACKs.
+    /// Parses a learner's messages into lists, one for each step of the leader's state machine, and
+    /// coalesces ACKs.
     ///
-    /// In each list the ACKs come first. A leader commits within the step but processes requests
-    /// only after it, so an ACK that follows a sync would otherwise be reordered with that sync.
+    /// An ACK that follows any other kind of message starts a new list. A leader handles ACKs
+    /// during a step but requests only afterwards, so within one list an ACK would overtake an
+    /// earlier sync.
     ///
     /// - Throws: at the first packet that cannot be read; earlier packets are still consumed and
     ///   delivered.

@@ -130,10 +130,11 @@ extension FastLeaderElection {
         return tally[cast.vote.leader]?.state == .leading
     }
 
-    /// Whether to follow a server that reports LEADING without seeing its quorum. A voter does so
-    /// after a timeout, since that quorum may depend on a member that is slow to catch up.
-    /// Discovery keeps this safe, and a leader without a quorum steps down. The voter skips the
-    /// wait if it has just timed out on another leader.
+    /// Whether to follow a server that reports LEADING, although this voter has not seen a quorum
+    /// of votes for that server. The voter does so after a timeout, since the leader's quorum may
+    /// depend on a member that is slow to catch up. The discovery phase keeps this safe, and a
+    /// leader without a quorum steps down. The voter skips the wait if it has just timed out on
+    /// another leader.
     private func takesLeadersWord(_ cast: CastVote, of sender: ServerID, at now: Instant) -> Bool {
         cast.state == .leading && cast.vote.leader == sender && membership.isVoter
             && own.standing == .complete && yieldsUntil == nil && position.peerEpoch > 0

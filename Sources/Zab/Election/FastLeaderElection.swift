@@ -50,7 +50,8 @@ package struct FastLeaderElection: Hashable, Sendable {
     /// Until when this server refrains from voting for itself.
     private(set) var yieldsUntil: Instant?
     var failed = FailedLeaders()
-    /// Whether the last role ended before this server began serving. If so, `peers` is up to date.
+    /// Whether this server's last attempt to lead or follow failed before it began serving. If so,
+    /// `peers` is up to date.
     var hasFailedToFollow = false
     /// Leaders that this server refused to follow, and their epochs.
     var refused: [ServerID: Int64] = [:]

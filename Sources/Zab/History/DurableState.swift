@@ -46,7 +46,7 @@ struct DurableState: Sendable {
     private struct Epochs: Sendable {
         let accepted: Int64
         let current: Int64
-        /// Whether an epoch is entered, and not merely accepted.
+        /// Whether this write records entering an epoch, rather than only accepting it.
         var isEntry = false
     }
 
@@ -67,7 +67,7 @@ struct DurableState: Sendable {
         let least = LogSummary(logEndingWith: recovered.lastZxid, in: currentEpoch)
         if let summary = recovered.summary, summary.isOf(recovered, in: currentEpoch) {
             lineage = summary.lineage
-            // The stored commit point is not fsynced and has no checksum.
+            // Validate the stored commit point, because it is not fsynced and has no checksum.
             let isPlausible =
                 summary.committed.beginsEpoch || summary.holds(summary.committed, nonce: 0)
             committed = max(least.committed, isPlausible ? summary.committed : .zero)
@@ -294,7 +294,8 @@ struct DurableState: Sendable {
         effects.append(.commit(upTo: zxid))
     }
 
-    /// Applies a new leader's whole log, which is its history whether or not it was committed.
+    /// Applies the rest of this server's log when it becomes the leader. The whole log, including
+    /// uncommitted entries, becomes the new epoch's initial history.
     mutating func adopt(into effects: inout [QuorumPeer.Effect]) {
         guard applied < appended else { return }
         applied = appended

@@ -53,7 +53,8 @@ package enum SyncPlan: Hashable, Sendable {
         guard let log = leader.log else {
             return .readLog(from: learner, through: leader.history.base)
         }
-        // A log that begins too late leaves a gap (ZOOKEEPER-2418).
+        // If the log starts after the learner's last zxid, a DIFF would skip transactions
+        // (ZOOKEEPER-2418).
         guard let first = log.first?.zxid, let end = log.last?.zxid,
             first <= learner, learner < end, end <= leader.history.base
         else { return .snapshot }

@@ -23,7 +23,8 @@ extension Leader {
             // higher epoch. ZooKeeper's leader stays, and runs without that server until something
             // else ends its epoch.
             let isVoter = durable.membership.verifier.voters.contains(info.server)
-            // A follower that is about to be added must be able to join too.
+            // Also step down for an Aviary follower that is not a voter yet, because a
+            // reconfiguration may be about to add it.
             guard isVoter || handlers[index].hasHeartbeats, !handlers[index].isObserver else {
                 return turnAway(index, .epochAhead(accepted), durable, into: &effects)
             }
@@ -87,8 +88,8 @@ extension Leader {
     }
 
     /// Whether so many voters lack the proposed configuration that no quorum can have logged it. If
-    /// so, nothing after that proposal was committed, and it is safe to ignore the longer log of a
-    /// voter that is only proposed and so cannot lead.
+    /// so, nothing after that proposal was committed. It is then safe to ignore a longer log on a
+    /// server that is a voter only in the proposed configuration, and therefore cannot lead.
     private func rulesOutProposal(
         _ durable: borrowing DurableState, by voters: [(id: ServerID, summary: LogSummary?)]
     ) -> Bool {
@@ -143,8 +144,8 @@ extension Leader {
         }
         let accepted = attendance(durable) { $0.phase >= .accepted }
         if isEnough(accepted), !isEnough(attendance(durable, \.hasPromised)) {
-            // A voter that accepted this epoch over an earlier link does not count, but would count
-            // in a new epoch.
+            // Shorten the deadline, so that a new epoch is tried sooner. A voter that accepted this
+            // epoch over an earlier connection does not count now, but would count in a new epoch.
             let end = now.adding(milliseconds: establishment.silenceLimit)
             self.establishment?.deadline = min(establishment.deadline, end)
         }
@@ -163,8 +164,8 @@ extension Leader {
         among present: Attendance, on basis: ElectionBasis, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        // Data from a standalone server that is being expanded into an ensemble has never been in
-        // an epoch.
+        // Expanding a standalone server into an ensemble loses nothing: that server has data but
+        // has never entered an epoch, so no quorum can have written anything later.
         let isLossy = basis == .bestSurvivor && (initialEpoch > 0 || initialZxid <= .zero)
         if isLossy || basis == .founding { epoch = max(epoch, epochByClock) }
         if basis == .founding { effects.append(.report(.foundedWithout(present.absent))) }
@@ -220,8 +221,9 @@ extension Leader {
         }
     }
 
-    /// Pings the invited learners (rule 4). A reply proves that the learner still had its disk
-    /// after the newly connected learners had left their former leader.
+    /// Pings the learners that were already sent LEADERINFO (rule 4). A reply proves that the
+    /// learner had not lost its data by the time the newly connected learners left their former
+    /// leader.
     private mutating func pingInvited(into effects: inout [QuorumPeer.Effect]) {
         establishment?.pings += 1
         guard let round = establishment?.pings else { return }

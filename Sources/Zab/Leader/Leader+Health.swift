@@ -31,8 +31,9 @@ extension Leader {
 
     // MARK: The quorum
 
-    /// Extends the time for which a learner counts as alive. A learner without heartbeats sends
-    /// nothing until it serves, and a JVM is slow to start.
+    /// Extends the time for which a learner counts as alive. A learner without heartbeats, such as
+    /// an Apache server, gets more time until its first ping reply: it sends nothing until it
+    /// serves, and a JVM is slow to start.
     mutating func noteAlive(_ index: Int, at now: Instant) {
         let limit =
             if !handlers[index].hasHeartbeats && handlers[index].received == nil {
@@ -50,9 +51,9 @@ extension Leader {
         noteAlive(index, at: now)
     }
 
-    /// If commits have stalled, disconnects silent followers: a follower whose link has failed in
-    /// one direction may be the missing voter. Once that follower is LOOKING, the other followers
-    /// leave too.
+    /// Disconnects silent followers if commits have stalled. The quorum may be waiting for a
+    /// follower whose link has failed in one direction. Once disconnected, that follower enters
+    /// LOOKING, and its votes prompt the other followers to leave this leader and hold an election.
     private mutating func dropUnheardIfStalled(
         at now: Instant, into effects: inout [QuorumPeer.Effect]
     ) {

@@ -105,8 +105,8 @@ extension Leader {
     }
 
     /// Whether a handover is under way. Followers disconnect when they learn of the new leader, and
-    /// this server steps down once the last has left. If a follower stays, this server waits only
-    /// one heartbeat for the packets to arrive.
+    /// this server steps down once the last follower has left. If a follower stays connected, this
+    /// server steps down anyway after one heartbeat, which gives its last packets time to arrive.
     mutating func isHandedOver() -> Bool {
         guard let successor else { return false }
         if successor.isKnown { stepDown(.replaced(by: successor.id)) }

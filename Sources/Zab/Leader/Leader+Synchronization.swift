@@ -131,9 +131,9 @@ extension Leader {
         handler.hasHeartbeats && changes.isEmpty
     }
 
-    /// Sends a follower the commits made since its history was sent. ZooKeeper sends them at once,
-    /// but followers of version 3.8.0 disconnect if a commit for that history arrives after
-    /// NEWLEADER.
+    /// Sends a follower the commits that were held back since its history was sent. ZooKeeper does
+    /// not hold them back, but followers of version 3.8.0 disconnect if a commit for that history
+    /// arrives after NEWLEADER.
     private func catchUp(_ index: Int, into effects: inout [QuorumPeer.Effect]) {
         var sentUpTo = max(handlers[index].synchronizedTo, epochZxid)
         for change in changes where change.zxid > sentUpTo {

@@ -206,7 +206,8 @@ struct Leader: LearnerMaster, Sendable {
         peers.record(vote, from: server)
         guard let establishment, vote.electionEpoch >= establishment.round else { return }
         self.establishment?.dissenters.remove(server)
-        // A voter that abstains joins once it learns that a quorum follows.
+        // An abstaining voter is not a dissenter: it joins once it learns that a quorum follows
+        // this leader.
         if vote.leader == settings.server || vote.zxid == .none { return }
         if establishment.isAppointed && vote.state != .looking {
             return

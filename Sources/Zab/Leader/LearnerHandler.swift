@@ -24,8 +24,8 @@ struct LearnerHandler: Sendable {
         case invited
         /// Waiting until the leader may send its history, and has read that history from the log.
         case accepted
-        /// A snapshot or a batch of the history is being sent. Ends when the rest fits into one
-        /// batch.
+        /// A snapshot or a batch of the history is being sent. This phase ends when the remaining
+        /// history fits into one batch.
         case streaming
         /// The history has been sent, and proposals are forwarded. Waiting for the ACK of
         /// NEWLEADER.

@@ -87,8 +87,9 @@ extension Learner {
     private mutating func applyBatch(
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) -> Bool {
-        // A leader whose epoch is not yet established sends COMMITs for its whole log, so they do
-        // not prove a commit.
+        // During synchronization, a new leader sends a COMMIT for every entry in its log, even for
+        // entries that no quorum has yet. So unless LEADERINFO showed that the epoch is already
+        // established, apply entries only up to the commit point that LEADERINFO reported.
         guard let known = leaderSummary?.committed,
             let end = durable.history.endOfBatch(
                 after: durable.applied,

@@ -90,14 +90,16 @@ extension Learner {
         guard let summary = leaderSummary else {
             return durable.condition == .suspect ? .snapshot : .incremental
         }
-        // The local entries are uncommitted, but the leader's history may use the same zxids.
+        // The two logs have different leaders for the same epoch. The local entries of that epoch
+        // are uncommitted, but the leader may have other transactions with the same zxids, so the
+        // logs cannot be compared by zxid.
         if summary.lineage.contradicts(durable.summary.lineage, upTo: last.epoch) {
             return .snapshotWithoutPromise
         }
         // A snapshot from an epoch that the leader does not know could contain anything.
         let isUnknown = last > .zero && last.beginsEpoch && !summary.lineage.contains(last.epoch)
-        // A recovering member needs a snapshot, because the leader's log may not contain every
-        // transaction in its tree.
+        // A recovering member needs a snapshot, because the leader's tree may contain transactions
+        // that are not in the leader's log.
         let lacksAll = durable.condition.isRecovering && (last != .zero || summary.last > .zero)
         return isUnknown || lacksAll || durable.condition == .suspect ? .snapshot : .incremental
     }
@@ -118,8 +120,8 @@ extension Learner {
     ) {
         stage = .accepted
         acknowledgedAt = now
-        // Rule 6: a learner that sends no log position must not count if it is ahead of the leader,
-        // because the leader could not detect that.
+        // Rule 6: a learner that is ahead of the leader must not count towards the quorum. A
+        // request for a snapshot hides the last zxid from the leader, so the learner checks this.
         let isAhead = (durable.historyEpoch, durable.persisted) > (vote.peerEpoch, vote.zxid)
         if request == .snapshot, isAhead { request = .snapshotWithoutPromise }
         let epoch = Int32(truncatingIfNeeded: currentEpoch)
@@ -195,7 +197,8 @@ extension Learner {
         return false
     }
 
-    /// With backoff, these attempts take about a second.
+    /// How many times to retry an Apache leader that seems to be behind this learner. With backoff,
+    /// the attempts take about a second.
     private static let attemptsAtLaggingLeader = 6
 
     /// Persists the leader's lineage before any of its history is written.

@@ -93,7 +93,7 @@ struct Learner: Sendable {
     /// for `syncLimit` after it loses its quorum, so it must not be replaced any sooner.
     var leaderTimeout: Int64?
     private let startupLimit: Int64
-    /// How many consecutive roles ended before this server began serving.
+    /// How many consecutive attempts to lead or follow failed before this server began serving.
     let failures: Int
     /// When connecting would time out without the backoff.
     private let promptDeadline: Instant
@@ -234,8 +234,8 @@ struct Learner: Sendable {
 
     /// Whether this follower has sent its ACK, but the leader has not reached a quorum in time: the
     /// leader's disk or another follower's may be stalled. An election only helps if it brings in a
-    /// voter that cannot reach this leader. The leader cannot distinguish such a voter from a dead
-    /// one, but a follower receives its votes.
+    /// voter that cannot reach this leader. Followers make this check because they still receive
+    /// such a voter's votes, whereas to the leader that voter looks dead.
     private func isLeaderStalled(at now: Instant, _ durable: borrowing DurableState) -> Bool {
         guard let leaderTimeout, !isObserver else { return false }
         if stage == .accepted || stage == .synchronized {

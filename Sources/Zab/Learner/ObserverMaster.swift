@@ -82,7 +82,8 @@ struct ObserverMaster: LearnerMaster, Sendable {
             (_, .unknown):
             break
         case (.active, .echo(let time)):
-            // The observer's sessions reach the leader through this follower, so the delays add up.
+            // Backdate the echo by this follower's own lag. The observer's session updates reach
+            // the leader through this follower, so the two delays add up.
             let lag = now.milliseconds - (echoedAt ?? now).milliseconds
             send(.echo(time &- lag), to: index, into: &effects)
         case (.active, .digestMismatch):
@@ -106,8 +107,9 @@ struct ObserverMaster: LearnerMaster, Sendable {
         handlers[index].isObserver = true
         handlers[index].summary = info.summary
         handlers[index].phase = .invited
-        // The leader has every transaction of this epoch that an observer can have, even if this
-        // follower does not yet.
+        // Report the highest possible zxid of this epoch, so that an observer that is ahead of this
+        // follower sees no conflict. The leader has every transaction of this epoch that an
+        // observer can have, even if this follower does not yet.
         var summary = durable.summary
         summary.last = max(summary.last, Zxid(epochZxid.rawValue | Int64(UInt32.max)))
         send(

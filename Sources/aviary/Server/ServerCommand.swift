@@ -45,7 +45,7 @@ struct ServerCommand: AsyncParsableCommand {
             return
         }
         let level = logLevel
-        // The first line of the log names the build, whether that is the start line or a warning.
+        // Add the version to the first log line, which may be the startup message or a warning.
         let hasNamedBuild = Atomic(false)
         let build = Logger.MetadataProvider {
             hasNamedBuild.exchange(true, ordering: .relaxed)
