@@ -234,8 +234,8 @@ package struct ServerCore: ~Copyable, Sendable {
     }
 
     mutating func orderSnapshot(rollingLog rollsLog: Bool) {
-        // Without a leader the tree may hold uncommitted transactions, which must not be persisted
-        // (the dirty snapshot of ZooKeeper's Leader.lead).
+        // Without a leader the tree may hold uncommitted transactions, which must not be written to
+        // a snapshot (the "dirty snapshot" problem in ZooKeeper's Leader.lead).
         guard peer.role != .looking, snapshotPolicy.begin() else { return }
         if rollsLog { effects.disk.append(.rollLog) }
         effects.disk.append(.writeSnapshot(tree.snapshot))

@@ -53,21 +53,22 @@ package struct ServerSettings: Hashable, Sendable {
     package var refusesGrowthWhenFull = true
     /// The upper bound on the memory that the `MemoryBudget` allots to connection buffers.
     package var maximumBufferBytes = 512 << 20
-    /// Bytes of this server's writes in flight beyond which a connection with pending requests is
-    /// not read; at twice this amount, every large request is held back. This bounds the backlog on
-    /// links between members, and the work of a commit.
+    /// Maximum bytes of this server's writes in flight. Above this limit, the server stops reading
+    /// from connections with pending requests; at twice the limit, it delays every large request.
+    /// This bounds the backlog on links between members, and the work of a commit.
     package var writeWindowBytes = 2 << 20
     /// The write window that a leader enforces for each learner, because Apache servers and earlier
     /// releases do not enforce `writeWindowBytes` themselves.
     package var learnerWindowBytes = 4 << 20
-    /// Maximum reply bytes that one socket read may produce before the next frame waits for them to
-    /// be sent: small requests can have large replies.
+    /// Maximum reply bytes that one socket read may produce, since small requests can have large
+    /// replies. Further requests wait until those replies are sent.
     package var maximumReplyBatchBytes = 1 << 20
     /// Maximum work that one socket read may cause before other connections get a turn, in units of
     /// about 100 ns.
     package var maximumTurnWork = 5000
-    /// The maximum reply size of a listing that reads each child. A multiRead reply of this size is
-    /// allowed whatever the tree's size and the free memory.
+    /// The maximum reply size of a Keeper list request that filters the children or returns their
+    /// stats or data. A multiRead reply of this size is allowed regardless of the tree's size and
+    /// the free memory.
     package var maximumListingBytes = 32 << 20
     /// The maximum reply size of a multiRead; see `ServerCore.multiReadLimitBytes`.
     package var maximumMultiReadBytes = 512 << 20

@@ -39,7 +39,7 @@ extension DoctorCheck {
 
     private static let leastFreeShare = 0.1
 
-    /// Apache's servers do not report free space.
+    /// Skips Apache's servers, which do not report free space.
     private static let diskSpace = DoctorCheck("disk-space") { facts in
         if !facts.hasAnswer(to: "mntr") { return .lacking("mntr") }
         return .all(

@@ -39,7 +39,7 @@ extension DoctorCheck {
     private static let endlessSession = DoctorCheck("endless-session") { facts in
         let known = facts.serving.compactMap(\.now.ephemerals)
         if known.isEmpty {
-            // Only Apache's servers have this problem.
+            // An oversized closeSession harms only Apache's servers, so Aviary's need no `dump`.
             return facts.serving.allSatisfy { $0.now.version?.isAviary == true }
                 ? .nothing : .lacking("dump")
         }

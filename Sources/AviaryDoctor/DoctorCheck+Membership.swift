@@ -34,8 +34,8 @@ extension DoctorCheck {
         }
         guard let view = facts.view else { return .all(found) }
         let missed = view.members(.down).filter { view[$0].server == nil }
-        // The missing members may be servers from --server that could not be identified. Those
-        // servers already have findings, so report only if more members are missing.
+        // A missing member may be one of the unidentified servers from --server, which already have
+        // findings. Report missing members only if they outnumber those servers.
         let unidentified = facts.members.count { $0.id == nil && $0.now.mode == nil }
         for id in missed where missed.count > unidentified {
             let reason = facts.failedGuesses[id].map { ", and \($0)" } ?? ""

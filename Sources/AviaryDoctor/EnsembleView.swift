@@ -174,7 +174,8 @@ extension MemberFacts {
         if name == other.name { return true }
         guard now.zxid?.epoch == other.now.zxid?.epoch, now.memberList == other.now.memberList
         else { return false }
-        // Without `conf`, a tunnel or a load balancer hides which member answers.
+        // Without `conf`, a server behind a tunnel or a load balancer has no known id. If exactly
+        // one of the two ids is unknown, assume that both addresses reach the same server.
         if id == nil || other.id == nil { return id != other.id }
         return id == other.id
     }

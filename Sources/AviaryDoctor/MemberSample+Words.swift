@@ -16,7 +16,7 @@ extension MemberSample {
         if answer.contains("not currently serving") {
             isWithoutQuorum = true
             failedWords.append(word)
-            // Aviary adds a line if its disk is the reason.
+            // An Aviary server that is not serving because of its disk adds a `Log` line.
             if word == "srvr" { server["Log"] = Self.fields(lines, ": ")["Log"] }
             return
         }

@@ -107,7 +107,8 @@ struct GSSLibrary: Sendable {
         mechanism = try variable("gss_mech_krb5")
         mechanisms = try variable("gss_mech_set_krb5")
         principalNameType = try variable("GSS_KRB5_NT_PRINCIPAL_NAME")
-        // The library's destructors abort the process if another thread is inside a library call.
+        // At exit, wait briefly for running calls to finish: the library's destructors abort the
+        // process if another thread is inside a library call.
         atexit {
             for _ in 0..<200 where !KerberosThreads.drainForExit() { usleep(1000) }
         }

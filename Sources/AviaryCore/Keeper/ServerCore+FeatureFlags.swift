@@ -4,8 +4,8 @@ import Zab
 
 /// Decides whether Keeper's extensions are announced, and announces them.
 ///
-/// An announcement is never taken back: only the leader has to understand the requests, and a
-/// change of leader closes every connection.
+/// The server never has to withdraw an announcement: only the leader must understand Keeper's
+/// requests, and a change of leader closes every client connection.
 extension ServerCore {
     /// Whether a client that asks now is offered the extensions.
     package var announcesExtensions: Bool {
@@ -27,7 +27,8 @@ extension ServerCore {
         connections[slot].dialect = isKeepers ? .keeper : .zooKeeper
     }
 
-    /// Answers a read that has found no node, if it asks for the feature flags.
+    /// Answers a getData for Keeper's feature flags, which are not stored in the tree. Call this
+    /// after a read has found no node.
     ///
     /// - Returns: false if the read is not answered here, and so fails with `noNode`.
     mutating func writeFeatureFlags(
@@ -56,8 +57,8 @@ extension ServerCore {
 
     // MARK: Members
 
-    /// On a learner, reports the known supporters of the extensions to the leader. Call when the
-    /// role has changed.
+    /// On a learner, reports to the leader which members are known to support the extensions. Call
+    /// when the role has changed.
     mutating func reportExtensions() {
         guard settings.keeperExtensions else { return }
         extensionSupport.restart(with: memberIDs)
@@ -66,8 +67,8 @@ extension ServerCore {
         extensionSupport.forget(leader: leaderID)
     }
 
-    /// Handles a learner's report of supporters. A ping without an earlier report shows that the
-    /// learner lacks support.
+    /// Handles a learner's report of the members that support the extensions. A learner that sends
+    /// a ping without having sent a report does not support the extensions.
     mutating func noteExtensions(
         in message: LearnerMessage, from server: ServerID, over link: LinkID
     ) {

@@ -13,7 +13,8 @@ extension ServerCore {
 
     private static let workPerWatch = 8
 
-    /// Ignores the tenant's watch limit, so that a reconnecting client keeps its watches.
+    /// Sets a watch without checking the tenant's watch limit, so that a reconnecting client keeps
+    /// its watches.
     private mutating func arm(_ path: RawSpan, _ modes: WatchModes, on slot: UInt32) {
         let pair = tenants.isEmpty ? .none : tenants.pair(at: path, connections[slot].membership)
         turnWork += Self.workPerWatch
@@ -24,10 +25,11 @@ extension ServerCore {
         }
     }
 
-    /// Drops the ids of watches that have fired; the cost is amortised over as many new watches.
+    /// Drops the path ids of watches that have fired. The list must double in size before the next
+    /// cleanup, which amortizes the cost.
     private mutating func dropStaleWatches(of slot: UInt32) {
         var live: [UInt32] = []
-        // Mostly sorted already, so this is much faster than a set.
+        // Deduplicate by sorting, which is much faster than a set: the ids are mostly sorted.
         for number in connections[slot].watched.sorted()
         where number != live.last && watches.isLive(number, slot: slot) {
             live.append(number)

@@ -86,7 +86,7 @@ struct CommittedRecord: ~Escapable {
     }
 
     /// Visits each operation of the request, with the op code that the client used. A recursive
-    /// removal is visited once, at the check that ends it; its deletes are skipped.
+    /// removal is logged as deletes followed by a check; only the check is visited.
     @inline(__always)
     private func forEachResult(_ body: (OpCode, OperationResult, TxnParts.Part) -> Void) {
         guard let multi else { return }

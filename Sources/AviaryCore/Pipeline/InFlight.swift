@@ -8,8 +8,8 @@ struct InFlight: Sendable {
     enum Work: Sendable {
         /// An encoded transaction. A local client's multi keeps its `WriteBody.requestedCodes`.
         case transaction(ByteBuffer, requestedCodes: [Int: OpCode]?)
-        /// A sync. On a leader it also waits until a quorum has confirmed its leadership in this
-        /// round.
+        /// A sync. A leader answers it only after a quorum has acknowledged the leadership
+        /// confirmation round `round`, or a later transaction.
         case sync(path: ByteString?, round: Int64 = 0)
         /// A client, here or at a learner, is waiting to learn whether its session is valid.
         case revalidation(of: SessionID, isValid: Bool, over: LinkID?)

@@ -43,7 +43,7 @@ extension ServerCore {
         let digest: TxnDigest?
         if settings.audits { try audit(bytes) }
         if header.type == .closeSession {
-            // The closeSession record may be absent.
+            // A closeSession may have no record after its header, so use the general decoder.
             let entry = try LogEntry(header, restFrom: &reader)
             tree.apply(header, entry.txn, firing: &events)
             digest = entry.digest

@@ -63,14 +63,16 @@ extension ServerCore {
             session, to: .learner(link), timeoutMilliseconds: timeoutMilliseconds, at: now)
     }
 
-    /// Every request but a sync becomes a transaction, even if only an error, because the learner
-    /// waits for one (docs/conformance/pitfalls.md, H.29).
+    /// Processes a forwarded request. Every request except a sync becomes a transaction, even a
+    /// rejected request, because the learner waits for a commit (docs/conformance/pitfalls.md,
+    /// H.29).
     private mutating func take(_ request: ForwardedRequest, over link: LinkID) {
         let code = request.opCode
         let origin = Origin(
             session: request.session, identities: request.identities ?? [], xid: request.cxid,
             connection: nil, link: link)
-        // An Apache leader accepts any opcode, and opcode 13 takes the ensemble down (pitfall H.9).
+        // An Apache leader accepts any opcode, and a check outside a multi (opcode 13) takes the
+        // ensemble down (docs/conformance/pitfalls.md, H.9).
         guard let code, code.kind == .write || code.kind == .keeperWrite || code.kind == .ofServers
         else {
             proposeError(.unimplemented, code ?? .error, for: origin)

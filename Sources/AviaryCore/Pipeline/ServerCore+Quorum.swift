@@ -130,7 +130,8 @@ extension ServerCore {
         case .sendToLearners(let message, let links):
             effects.peers.append(.sendToLearners(message, links))
         case .sendSnapshot(let zxid, let link):
-            // The tree's zxid may already be the start of a later epoch; its data is the same.
+            // Starting an epoch advances the tree's zxid without changing its data, so the tree's
+            // zxid may be later than `zxid`.
             let last = tree.lastProcessedZxid
             precondition(
                 last == zxid || (last > zxid && last.counter == 0),
@@ -203,8 +204,9 @@ extension ServerCore {
         describeEnsemble()
     }
 
-    /// Starts an epoch: the next zxid follows this one, and all members agree on the history before
-    /// it. A learner that rejoins the same leader may already have part of the epoch.
+    /// Starts an epoch at `zxid`; all members agree on the history before that zxid. A learner that
+    /// rejoins the same leader may already have later transactions, so `lastProposed` must not move
+    /// back.
     private mutating func start(_ zxid: Zxid) {
         lastProposed = max(lastProposed, zxid)
         tree.startEpoch(zxid)

@@ -204,7 +204,8 @@ extension ServerCore {
             statistics.ensembleNames.count(packet.auth, isRight: identities != nil)
         }
         let (scheme, remote) = (packet.scheme ?? "", connections[slot].remote)
-        // Close without a reply, because clients treat an authentication error as final.
+        // If the login is throttled, close without a reply: clients do not retry after an
+        // authentication error.
         guard admit(identities, scheme: scheme, from: remote) else {
             return close(slot, .authenticationFailed(scheme: scheme))
         }

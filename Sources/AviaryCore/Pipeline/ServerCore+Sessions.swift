@@ -117,10 +117,10 @@ extension ServerCore {
 
     // MARK: Expired sessions
 
-    /// Arranges to notify a client that its session has expired. A leader cannot decide that alone:
-    /// it may have been deposed, and expire sessions that live on under its successor. So it
-    /// replies only after a quorum has acknowledged the closeSession or, for an unknown session,
-    /// any new proposal.
+    /// Arranges to notify a client that its session has expired. A leader may have been deposed
+    /// without knowing it, and the session may still be alive under the new leader. The leader
+    /// therefore replies only after a quorum has acknowledged the closeSession or, for an unknown
+    /// session, any new proposal.
     ///
     /// Deviation: ZooKeeper replies immediately (SessionTrackerImpl.touchSession, LearnerHandler's
     /// REVALIDATE, 3.9.5), and a client may be notified of an expiry that is never committed, which

@@ -54,8 +54,8 @@ extension ServerCore {
             awaitTransaction(header.xid, code, reader, removalBytes: removalBytes, on: slot)
             submit(body, for: origin)
         } catch {
-            // Apache detects these errors only after assigning a zxid, so they consume one here
-            // too.
+            // Apache detects a malformed multi or an unexpected null only after assigning a zxid,
+            // so those errors consume a zxid here too.
             guard code == .multi || error == .unexpectedNull else {
                 return refuse(header.xid, .marshallingError, on: slot, reply: &reply)
             }
@@ -166,7 +166,8 @@ extension ServerCore {
                 caller: InFlight.Caller(
                     request: code, xid: xid, connection: connection,
                     arrivedAt: now.monotonicMilliseconds)))
-        // Source: Leader.propose, ZooKeeper 3.9.5, which a standalone server does not have.
+        // Apache counts proposals in Leader.propose (ZooKeeper 3.9.5), which a standalone server
+        // never runs.
         if isMember { statistics.proposals += 1 }
         statistics.proposalSizes.add(entry.readableBytes)
         let proposal = Proposal(zxid: zxid, bytes: entry)

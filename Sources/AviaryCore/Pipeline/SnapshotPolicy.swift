@@ -2,9 +2,10 @@
 /// `snapCount` and all of it, so that the servers of an ensemble do not all write snapshots at
 /// once.
 ///
-/// Deviation: no snapshot is taken until as many operations are logged as the tree has nodes.
-/// Replaying an operation costs about what loading a node does, so startup takes at most twice as
-/// long, and a large tree is not written over and over for a few changes.
+/// Deviation: `snapCount` triggers a snapshot only once the operations logged since the last
+/// snapshot outnumber the tree's nodes, so that a large tree is not rewritten for a few changes.
+/// Replaying an operation costs about as much as loading a node, so startup takes at most twice as
+/// long.
 /// Source: SyncRequestProcessor.shouldSnapshot, ZooKeeper 3.9.5.
 struct SnapshotPolicy: Sendable {
     private let snapCount: Int

@@ -16,7 +16,7 @@ extension WritePreparer {
         var list = EphemeralList(limit: settings.maximumTransactionBytes)
         var digest: UInt64 = 0
         var cursor = PathCursor()
-        // Siblings are usually adjacent, so their parent is updated once for each run.
+        // Siblings are usually adjacent, so update the parent once per group of adjacent siblings.
         var parent: (path: [UInt8], lost: Int32) = ([], 0)
         for id in tree.ephemerals[id] ?? [] {
             if cursor.move(to: id, in: tree) {

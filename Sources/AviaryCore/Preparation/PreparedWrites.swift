@@ -6,7 +6,8 @@ import AviaryWire
 struct PreparedWrites: ~Copyable, Sendable {
     struct Write: Sendable {
         let zxid: Zxid
-        /// The node of a setData, the parent of a create; `.none` if it was not in the tree yet.
+        /// The target node of a setData, or the parent node of a create; `.none` if that node was
+        /// not in the tree yet.
         let node: NodeID
         /// See `NodeDigest.content`.
         let content: CRC32

@@ -76,7 +76,7 @@ extension EnsembleConfiguration {
     ) throws(ZooKeeperError) -> EnsembleConfiguration {
         do throws(MemberLine.ParseError) {
             let next = try EnsembleConfiguration(lines: lines, version: version)
-            // The configuration has to fit into a vote.
+            // Leader election messages carry the configuration's text, which limits its size.
             guard next.text.bytes.count <= maximumTextBytes else { throw .init(reason: "too long") }
             return next
         } catch {

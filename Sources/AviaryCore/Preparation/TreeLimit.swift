@@ -8,7 +8,7 @@ package struct TreeLimit: Hashable, Sendable {
 
 /// Refuses writes that would make the tree larger than a voter can hold.
 extension WritePreparer {
-    /// A full tree may still grow by its limit divided by this number, but only for small nodes
+    /// A full tree may exceed its limit by `limit / reservesPerLimit`, but only for small nodes
     /// that are ephemeral or below `/zookeeper`. This keeps locks, leader elections and operators'
     /// tools working.
     private static let reservesPerLimit = 32

@@ -145,8 +145,8 @@ extension WritePreparer {
         if asked != -1 && asked != actual { throw .badVersion }
     }
 
-    /// Deviation: -1 is skipped when versions wrap around. In a request it matches any version, so
-    /// a client that passed it would overwrite data that it has not read.
+    /// Deviation: -1 is skipped when versions wrap around. In a request, -1 matches any version, so
+    /// a client that read version -1 and sent it back would overwrite concurrent changes.
     static func version(after version: Int32) -> Int32 {
         let next = version &+ 1
         return next == -1 ? 0 : next

@@ -89,9 +89,10 @@ struct SessionTracker: Sendable {
         file(id, at: expiresAt)
     }
 
-    /// Takes over a session from the previous leader, whose partition may keep serving the client
-    /// for `overlap` more milliseconds. After that, the client may wait two thirds of its timeout
-    /// before it reconnects, and the session must not expire meanwhile.
+    /// Takes over a session from the previous leader. Servers on that leader's side of a network
+    /// partition may keep serving the client for `overlap` more milliseconds. After that, the
+    /// client may wait two thirds of its timeout before it reconnects, and the session must not
+    /// expire meanwhile.
     mutating func inherit(_ id: SessionID, timeoutMilliseconds: Int32, overlap: Int64, at now: Now)
     {
         let grace = max(0, overlap - Int64(timeoutMilliseconds) / 3)
@@ -195,8 +196,8 @@ struct SessionTracker: Sendable {
         isPaused = false
     }
 
-    /// Suspends expiry until `resume`: a connection whose write waits for the disk may be
-    /// throttled, so its heartbeats are not read.
+    /// Suspends expiry until `resume`. While the disk is stalled, the server may stop reading from
+    /// connections with pending writes, and so miss the pings of live clients.
     mutating func pause() { isPaused = true }
 
     /// Restarts every session's timeout. O(sessions).

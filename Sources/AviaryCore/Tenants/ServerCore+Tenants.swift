@@ -8,7 +8,8 @@ extension ServerCore {
             watches: watches.tenantCounts, ephemerals: tree.tenantEphemerals.counts, as: role)
     }
 
-    /// Charges a request once, and returns whether it has to wait because a rate is exceeded.
+    /// Charges a request to its tenants, unless it is already charged, and returns whether a rate
+    /// limit delays the request.
     mutating func isDelayedByRate(_ frame: RawSpan, on slot: UInt32, reply: inout ByteBuffer)
         -> Bool
     {

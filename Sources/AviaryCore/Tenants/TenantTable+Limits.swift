@@ -28,8 +28,8 @@ extension TenantTable {
         return nil
     }
 
-    /// The reason to refuse a new session. A connection that resumes a session is accepted, and
-    /// only its requests are rejected.
+    /// The reason to refuse a new session if its tenant is at the connection limit; otherwise nil.
+    /// A connection over the limit may still resume a session, but its requests are rejected.
     mutating func refusal(ofNewSessionOn connection: inout Connection, _ access: AccessControl)
         -> ConnectionEnd?
     {
@@ -61,8 +61,9 @@ extension TenantTable {
         /// The request's delay begins.
         ///
         /// Kazoo drops a connection whose ping goes unanswered, however many other replies it gets.
-        /// That ping may not even have been read, so an unsolicited ping reply is sent; clients do
-        /// not match ping replies with requests.
+        /// The ping may be unread behind the delayed request, so if `answersPing` is true, the
+        /// server sends an unsolicited ping reply. That is safe, because clients do not match ping
+        /// replies with requests.
         case delay(answersPing: Bool)
         case stillDelayed
     }
@@ -71,7 +72,8 @@ extension TenantTable {
     /// behind the delayed request and cannot renew the session.
     private static let maximumDelaysPerTimeout: Int32 = 8
 
-    /// Charges a connection's next request once, and decides whether it has to wait.
+    /// Charges a connection's next request to its tenants, unless it is already charged, and
+    /// decides whether the request has to wait.
     mutating func pace(
         _ frame: RawSpan, on connection: inout Connection, _ access: AccessControl, at now: Now
     ) -> Pace {

@@ -5,16 +5,16 @@ package import NIOCore
 package struct DataTree: ~Copyable, Sendable {
     var nodes = NodeTable()
     package internal(set) var acls = ACLTable()
-    /// Maps a path to its node. Snapshots exclude the index, or the next create would have to copy
-    /// it.
+    /// Maps a path to its node. A `TreeSnapshot` does not share the index, because copy-on-write
+    /// would force the next create to copy the index.
     var index = HashIndex()
     let hasher: ByteHasher
     /// The ephemeral nodes of each session; see `Znode.ownerIndex`.
     var ephemerals: [SessionID: [NodeID]] = [:]
     package internal(set) var ephemeralCount = 0
     var tenantEphemerals = TenantEphemerals()
-    /// Deleted ephemeral nodes of sessions that had very many, kept until `freeDeletedNodes` frees
-    /// them in batches.
+    /// Nodes that were deleted when a session with many ephemerals ended. `freeDeletedNodes` frees
+    /// their memory in batches.
     var unfreed: [Znode.Remains] = []
     /// The number of containers and nodes with a time to live.
     var reapableCount = 0

@@ -20,8 +20,8 @@ package struct HashIndex: Sendable {
 
     package init() {}
 
-    /// Indexes consecutive ids, one shard at a time. Inserting them one by one would miss the
-    /// processor's cache for each, and move each about five times as the shards grow.
+    /// Builds an index of consecutive ids, one shard at a time. Inserting the ids individually
+    /// would cause a cache miss per id, and move each entry about five times as the shards grow.
     ///
     /// - Parameter haveSameKey: called for two ids with the same hash.
     /// - Returns: nil if two ids have the same key.

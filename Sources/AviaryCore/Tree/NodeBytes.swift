@@ -1,10 +1,10 @@
 import AviaryWire
 
-/// A node's name and data in one allocation, with 20 bytes of overhead (an array has 32), or 28 if
-/// either is very long.
+/// A node's name and data in one allocation. The overhead is 20 bytes, or 28 if the name or the
+/// data is very long; an array's overhead is 32 bytes.
 struct NodeBytes: Sendable {
-    /// The first four bytes: the name's length in 8 bits, the data's in 22, and two flags. Where
-    /// one of the lengths does not fit, both follow in four bytes each.
+    /// The first four bytes: 8 bits for the name's length, 22 bits for the data's length, and two
+    /// flags. If either length does not fit, both lengths follow the tag as 32-bit integers.
     ///
     /// Not stored in the buffer's own header, because Swift checks every access to that for
     /// exclusivity.

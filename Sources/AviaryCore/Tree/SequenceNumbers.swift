@@ -37,8 +37,9 @@ extension DataTree {
 extension WritePreparer {
     /// The number of the next sequential node below a parent.
     ///
-    /// Deviation: ZooKeeper keeps reusing the last number, so a create fails or a name is reused
-    /// for another node. Aviary throws `badArguments`, which clients of all versions recognize.
+    /// Deviation: once the counter saturates, ZooKeeper keeps reusing the last number, so a create
+    /// fails or a name is reused for another node. Aviary throws `badArguments`, which clients of
+    /// all versions recognize.
     mutating func nextSequenceNumber(
         below parent: RawSpan, _ state: NodeState, for requester: Requester
     ) throws(ZooKeeperError) -> Int32 {

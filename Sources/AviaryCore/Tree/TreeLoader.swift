@@ -4,8 +4,8 @@ package import AviaryWire
 ///
 /// Aviary and Apache both write nodes depth first, so a node's parent is the previous node or one
 /// of its ancestors, and needs no look-up. Each parent is updated once, and the index is built at
-/// the end. From the first node that breaks this order on, the loader falls back to
-/// `DataTree.load`.
+/// the end. If a node breaks this order, the loader falls back to `DataTree.load` for that node and
+/// all later nodes.
 package struct TreeLoader: Sendable {
     /// The reason that the loaded nodes do not form a tree. The tree is then unusable.
     package enum Flaw: Hashable, Sendable {
@@ -128,7 +128,7 @@ package struct TreeLoader: Sendable {
         }
     }
 
-    /// The tree that results from looking up each node's parent by its path.
+    /// Rebuilds a tree that has duplicate paths, looking up each node's parent by path.
     private static func reloaded(_ tree: borrowing DataTree) -> DataTree {
         var result = DataTree(
             emptyWithHashSeed: tree.hasher.seed, extendedTypes: tree.extendedTypes)

@@ -1,7 +1,7 @@
 import AviaryWire
 
-/// The watches of closed connections that were too many to remove at once. Their events are
-/// dropped meanwhile.
+/// Watches of closed connections, which are removed in slices because there are too many to remove
+/// at once. Until a watch is removed, its events are dropped.
 struct AbandonedWatches: Sendable {
     /// The number of watches removed per step: about a millisecond's work.
     static let sliceSize = 4096
@@ -10,8 +10,9 @@ struct AbandonedWatches: Sendable {
     /// When the next slice is due, in monotonic milliseconds.
     fileprivate(set) var deadline = Int64.max
 
-    /// The number of watches removed immediately at disconnects since `since`. It ensures that many
-    /// disconnects with few watches each are also processed in slices.
+    /// The number of watches removed directly on disconnect in the current time window, and the
+    /// window's start. Limiting this total ensures that a burst of disconnects is processed in
+    /// slices, even if each connection has few watches.
     private var recent = (count: 0, since: Int64(0))
     private static let recentMilliseconds: Int64 = 100
 

@@ -1,6 +1,6 @@
-/// Limits the changes reported to the console: a fixed number individually until the allowance is
-/// renewed, and the rest as a count. Otherwise, at a high write rate, the server would spend time
-/// on more events than anybody can read.
+/// Rate-limits the changes reported to the console. Between calls of `renew`, a fixed number of
+/// transactions are reported, and the rest are only counted. Otherwise, at a high write rate, the
+/// server would spend time on more events than anybody can read.
 package struct ObservedChanges: Sendable {
     private static let maximumAtOnce = 1000
 

@@ -59,9 +59,9 @@ package struct WatchTable: Sendable {
     /// The number of watches as Apache counts them: a persistent watch is in both of its tables.
     package private(set) var count = 0
     package private(set) var summary = WatchSummary()
-    /// The watches of each connection that `summary` counts, by slot.
+    /// The number of data watches of each connection, by slot; used to maintain `summary`.
     private var dataCounts: [Int32] = []
-    /// A connection counts once for each path that it watches.
+    /// The number of watches of each tenant. A connection's watches on one path count as one.
     private(set) var tenantCounts = TenantCounts()
 
     init(hashSeed: UInt64) {

@@ -28,8 +28,8 @@ final class SharedCopy: Sendable {
         state = Latest(State(copy: NodeCopy(zk, path)))
     }
 
-    /// - Parameter refreshCount: the count that the caller last saw. Prevents the caller from
-    ///   waiting for the server while there is a value that it has not read.
+    /// - Parameter refreshCount: the count that the caller last saw. The call fails if the count
+    ///   has changed, so that the caller reads the new value instead of waiting for the server.
     /// - Returns: whether the caller acquired the right to refresh.
     private func take(ifAt refreshCount: Int? = nil) -> Bool {
         var isFree = false

@@ -18,13 +18,15 @@ public enum UnreadableNodes: Sendable {
 
 /// A replica of a subtree, which advances from one server state to a later one.
 ///
-/// An event only names a node to read. The read may reflect a later transaction, whose other nodes
-/// must then be read too, so reading continues in rounds until no transaction is partially applied.
+/// A watch event carries no data, so the copy must read the node. The read may reflect a later
+/// transaction, whose other nodes must then be read too, so reading continues in rounds until no
+/// transaction is partially applied.
 struct TreeCopy {
     /// The maximum number of read rounds for a non-atomic copy, which could otherwise loop forever
     /// under a steady stream of writes. Rounds are counted since the last reconnect.
     private static let maximumRounds = 4
-    /// An atomic copy fails only after at least this many read rounds and one session timeout.
+    /// An atomic copy never exposes a partial transaction. It gives up on reaching a consistent
+    /// state only after at least this many read rounds and one session timeout.
     private static let minimumAtomicRounds = 64
     /// How often unreadable nodes are polled. Servers send no watch events for unreadable nodes or
     /// for ACL changes.
@@ -39,7 +41,7 @@ struct TreeCopy {
     private var events: TreeEvents
     private(set) var nodes: [Path: CachedNode] = [:]
     private(set) var unreadable: Set<Path> = []
-    /// For each node reread since `next` last returned, its value at that return.
+    /// The previous value of each node that was reread since `next` last returned.
     private var before: [Path: CachedNode?] = [:]
     /// The highest zxid reflected in `nodes`.
     private var horizon = Zxid.zero
@@ -90,8 +92,8 @@ struct TreeCopy {
         while true {
             round += 1
             horizon = max(horizon, events.pending.last?.zxid ?? .zero)
-            // From round 2 on, an atomic copy rereads all nodes that have changed in one batch,
-            // which leaves little time for a write between the reads.
+            // From round 2 on, an atomic copy accumulates the changed paths and rereads them all in
+            // one batch, which leaves little time for a write between the reads.
             if !isAtomic || round == 2 { active = [] }
             active.formUnion(events.pending.map(\.path))
             let isReload = events.needsReload

@@ -19,8 +19,8 @@ public final class IDBlocks: Sendable {
 
     /// The next number.
     ///
-    /// - Throws: the errors of ``SharedCounter/add(_:)``, except for an unknown outcome, after
-    ///   which another block is reserved.
+    /// - Throws: the errors of ``SharedCounter/add(_:)``. If the outcome of a reservation is
+    ///   unknown, the method reserves another block instead of throwing.
     public func next() async throws -> Int64 {
         if let number = take() { return number }
         // One task fetches a block for all waiters. Lock a child path, because the counter locks

@@ -74,8 +74,8 @@ public final class PersistentNode: Sendable {
             }
         }
         try await zk.release(node.state.withLock { $0.node })
-        // `release` has waited for the ensemble, so the client may know by now that the loss was
-        // caused by session expiry.
+        // `release` has waited for the ensemble, so the client may know by now that the
+        // confirmation failed because the session expired. Report the expiry in that case.
         if case .failure(RecipeError.lockLost(nil)) = result, naming == .exclusive,
             zk.state == .expired
         {

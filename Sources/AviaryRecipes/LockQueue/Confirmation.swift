@@ -2,7 +2,7 @@ import AviaryClient
 import Synchronization
 
 /// Tracks when the ensemble's leader last confirmed this session's exclusive ownership of a
-/// resource. That time determines how long no other session can own the resource.
+/// resource. The ownership is considered valid for half a session timeout after that.
 final class Confirmation: Sendable {
     /// The number of confirmations per session timeout.
     static let countInTimeout = 6

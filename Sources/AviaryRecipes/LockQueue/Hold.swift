@@ -88,7 +88,7 @@ extension Hold {
         }
     }
 
-    /// Runs a non-reentrant body under a newly acquired hold.
+    /// Runs the outermost body under a newly acquired hold.
     func begin<Result: Sendable>(
         _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {

@@ -162,8 +162,9 @@ extension LockQueue {
                 guard mayBlock else { throw RecipeError.timedOut }
                 if try await wait(), isFresh(ticket), ticket.isUntouched { return true }
             } else if .now < ticket.confirmed + zk.negotiatedTimeout / 3 {
-                // Acquire only if the last confirmation is recent. Otherwise too little time would
-                // be left for the next one, so list the children again after a sync.
+                // Acquire only if the session was confirmed recently; otherwise the grant could
+                // expire before the next confirmation. In that case, the loop syncs and lists the
+                // children again.
                 return true
             }
             names = try await children(&ticket)

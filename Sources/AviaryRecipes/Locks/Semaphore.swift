@@ -78,8 +78,8 @@ public struct Semaphore: Sendable {
         return all
     }
 
-    /// Takes the inner lock. While leases are free, even a non-blocking call waits for the inner
-    /// lock, because its holders then release it quickly.
+    /// Takes the inner lock. While leases are available, each contender holds the inner lock only
+    /// briefly, so even a non-blocking call waits for the lock.
     private func takeTurn(mayBlock: Bool) async throws -> Ticket {
         try await turns.take(mayBlock: true) { names, own in
             guard let wait = turns.predecessor(among: names, of: own) else { return nil }
