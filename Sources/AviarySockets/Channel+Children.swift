@@ -49,8 +49,8 @@ extension Channel {
     }
 }
 
-/// Closes the socket below the TLS handler, which would otherwise keep sending its backlog while it
-/// waits for a close_notify.
+/// Closes the socket directly, bypassing the TLS handler. That handler would keep sending its
+/// backlog while it waits for a close_notify.
 private final class SocketCloser: ChannelOutboundHandler, Sendable {
     typealias OutboundIn = ByteBuffer
 

@@ -17,7 +17,7 @@ package struct Memory: Sendable {
     /// last check's duration multiplied by this factor.
     private static let restPerLook: Int64 = 5000
 
-    /// The idle bytes that remained after the last trim.
+    /// The free but resident bytes that remained after the last trim.
     private var restingBytes = 0
     private var looks = 0
     /// The time of the next heap check, in milliseconds of the monotonic clock.

@@ -29,8 +29,8 @@ extension JSONWriter {
     package mutating func add(data: [UInt8]?, withBytes: Bool) {
         add("dataLength", data?.count ?? 0)
         guard withBytes else { return }
-        // The shell's JSON has text in `data`, so the bytes are repeated in `base64`, the only
-        // member that has the same meaning in every tool.
+        // Write the bytes under both keys. In the shell's output `data` holds plain text, so
+        // `base64` is the only key that has the same meaning in every tool.
         let text = data.map { Base64.encode($0).description }
         for key: StaticString in ["data", "base64"] {
             if let text { add(key, text) } else { addNull(key) }

@@ -13,7 +13,8 @@ package struct Knobs: Sendable {
     var initLimit: Int64
     var syncLimit: Int64
     var historyLimit: Int
-    /// The size of a batch of history. The in-memory history is limited to four times this size.
+    /// The size of a batch of transactions sent to synchronize a learner. The in-memory history is
+    /// limited to four times this size.
     var batchBytes = 2 << 20
     var writeWindowBytes = 2 << 20
     var learnerWindowBytes = 4 << 20
@@ -65,9 +66,9 @@ package struct Knobs: Sendable {
     var localSessions: Bool
     var localSessionsUpgrading: Bool
     var readOnlyMode: Bool
-    /// The counter at which a leader gives up its epoch.
+    /// The zxid counter at which an epoch is exhausted, so that the leader must step down.
     var endOfEpoch: UInt32
-    /// Whether learners forward requests that no client may send, as Apache's do.
+    /// Whether learners forward invalid client requests to the leader, as Apache learners do.
     var hasForeignRequests: Bool
     /// The behaviours of Apache's servers that all members imitate.
     var habits: Set<ApacheHabit> = []
@@ -88,8 +89,8 @@ package struct Knobs: Sendable {
     var separateLogDisk = false
     /// Whether files may have bits flipped, be truncated, or be deleted.
     var damagesFiles = false
-    /// Whether every second client sends mostly syncs. This tests syncs at a deposed leader, which
-    /// a sync queued behind a write would never reach.
+    /// Whether every second client sends mostly syncs, to test how a deposed leader answers them. A
+    /// sync queued behind a write would not test this, because that leader cannot commit the write.
     var syncsOften = false
     var foundsWithAllVoters = false
     /// Whether `joinOnly` is set on those members that are not needed to bootstrap the ensemble.
@@ -157,8 +158,8 @@ package struct Knobs: Sendable {
         busyReaders = pick([2, 10, 1000])
     }
 
-    /// Draws features that only some seeds have. They use a separate generator, so that the other
-    /// knobs of a seed do not change.
+    /// Randomly enables features that only some runs have. A separate random generator is used, so
+    /// that the seed's other knobs do not change.
     mutating func drawRare(_ random: inout SeededRandom) {
         if random.below(4) == 0 {
             habits = Set(ApacheHabit.drawn.filter { _ in random.below(2) == 0 })
@@ -166,13 +167,13 @@ package struct Knobs: Sendable {
         killsProcesses = random.below(4) == 0
         losesDisks = random.below(4) == 0
         grows = random.below(8) == 0
-        // The checker follows reconfigurations only for majority quorums.
+        // The checker can track reconfigurations only with majority quorums.
         reconfigures = random.below(4) == 0 && grouping == .majority && !grows
         observerMasters =
             random.below(3) == 0 && observers > 0 && !reconfigures && habits.isEmpty
     }
 
-    /// Draws the deployment settings. Scenarios use none of them unless they set them explicitly.
+    /// Randomizes the deployment settings. A scenario uses only those that it sets explicitly.
     mutating func drawDeployment(_ random: inout SeededRandom) {
         separateLogDisk = random.below(2) == 0
         damagesFiles = random.below(3) == 0 && !grows && habits.isEmpty
@@ -208,11 +209,12 @@ package struct Knobs: Sendable {
         case 0: linkBytesPerSecond = Self.largeValueBytes / 2
         // A restarted learner has missed more data than fits into a send queue.
         case 1: linkBytesPerSecond = 5 * Self.largeValueBytes
-        // The leader is slow, and the followers have no write window, like Apache's.
+        // The leader is slow, and the followers do not limit their outstanding writes, just as
+        // Apache followers do not.
         case 2:
             (leaderMicrosecondsPerByte, pipelineDepth) = (20, 40)
             (writeWindowBytes, learnerWindowBytes, leaderServes) = (2 << 20, 10_000, false)
-        // The learners are slow, and neither they nor the leader have a write window.
+        // The learners are slow, and no member limits its outstanding writes.
         default:
             (learnerMicrosecondsPerByte, pipelineDepth) = (20, 12)
             (writeWindowBytes, learnerWindowBytes) = (2 << 20, 4 << 20)
@@ -223,7 +225,8 @@ package struct Knobs: Sendable {
     /// always admits from an idle connection.
     static let largeValueBytes = 5000
 
-    /// Three voters with real timeouts, limits that a few large values reach, and no faults.
+    /// Sets up an overload test: three voters with realistic timeouts, and byte limits low enough
+    /// for a few large values to reach.
     mutating func useOnlyLoad() {
         useRealTimeouts(tick: 3_000_000)
         hasOnlyLoad = true

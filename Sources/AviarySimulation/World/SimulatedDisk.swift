@@ -36,7 +36,7 @@ final class SimulatedDisk {
     var operationsLeft: Int?
     /// One in this many operations fails; nil disables such faults.
     var operationsPerFault: Int?
-    /// For sabotage: a sync does nothing.
+    /// An injected bug (see `Sabotage`): fsync does nothing.
     var ignoresSyncs = false
 
     static let crash = StorageError(.failed, "the simulation pulled the plug")

@@ -127,7 +127,7 @@ final class LiveServer {
     var isDiskBusy = false
     /// The last zxid that was appended but not flushed.
     var unflushed: Zxid?
-    /// For sabotage: the last zxid that was acknowledged.
+    /// The last zxid that was acknowledged. Used to inject bugs; see `Sabotage`.
     var acknowledged = Zxid.zero
     var isStalled = false
     /// The delivery time of the most recently scheduled disk report.
@@ -144,8 +144,8 @@ final class LiveServer {
     var snapshotEndsAt: Int64 = 0
 
     var timer: CoreTimer
-    /// The appended transactions whose processing time has not been charged yet, if steps take
-    /// simulated time.
+    /// If steps take simulated time: the appended transactions whose processing time has not yet
+    /// been added to the member's busy time.
     var unapplied: Deque<Proposal> = []
 
     // Links.
@@ -157,7 +157,8 @@ final class LiveServer {
     /// The learner links that the core knows about.
     var learners: [Wire] = []
     var leader: Wire?
-    /// Whether only observers may connect; see `ObserverMaster`.
+    /// Whether this server is itself a learner, and so can accept learner connections only as an
+    /// `ObserverMaster`.
     var isMaster: Bool { leader != nil }
     var clients: [Wire] = []
 
@@ -174,7 +175,7 @@ final class LiveServer {
     var inherited: Set<SessionID> = []
     /// Sessions that this server has proposed to close because they timed out.
     var expired: Set<SessionID> = []
-    /// For sabotage: the bytes that this server sends in place of each proposal.
+    /// For an injected bug: the bytes that this server sends in place of each proposal.
     var corruptedProposals: [Zxid: ByteBuffer] = [:]
     /// On a learner: the sessions that were active since the last ping.
     var touched: [SessionID] = []

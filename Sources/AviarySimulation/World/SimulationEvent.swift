@@ -26,7 +26,7 @@ enum SimulationEvent {
     case outbox(ConnectionID, Int, life: Int)
     case arriveMore(Wire)
     case client(Int)
-    // The world.
+    // Events that the simulator itself triggers.
     case injectFault
     /// The scenario's fault with this index.
     case scripted(Int)

@@ -75,8 +75,8 @@ extension Simulator {
         wire.contactPeriod = (since ?? now)...now
     }
 
-    /// Whether a client that was last active at this time keeps its session alive, allowing for
-    /// clock drift.
+    /// Whether a client that was last heard from at `time` still counts as continuously active. The
+    /// limit is well below the session timeout, which allows for clock drift.
     private func isRecent(_ time: Int64) -> Bool {
         now - time <= Int64(knobs.sessionTimeoutMilliseconds) * 1000 / 6
     }
@@ -84,7 +84,8 @@ extension Simulator {
     /// Checks that no learner still serves an expiring session whose client has been continuously
     /// active for a whole timeout.
     private func checkDisconnected(_ session: SessionID, timeout: Int64) {
-        // Guarantee 2 assumes a timeout of 2.6 s or more.
+        // Disconnection before expiry is guaranteed only for session timeouts of 2.6 s or more
+        // (docs/guarantees.md, section 2).
         guard knobs.realTimeouts, timeout >= 3_000_000, !mayHaveTwoHistories,
             let wire = clients.first(where: { $0.establishedSession == session })?.wire,
             let contactPeriod = wire.contactPeriod, isRecent(contactPeriod.upperBound),

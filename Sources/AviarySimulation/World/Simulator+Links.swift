@@ -208,8 +208,9 @@ extension Simulator {
         }
     }
 
-    /// Some learners forward requests that no client may send: Apache learners forward `check`,
-    /// from which an Apache ensemble never recovers (H.9 in docs/conformance/pitfalls.md).
+    /// Occasionally adds an invalid forwarded request. Apache learners do forward such requests: a
+    /// `check` outside a multi permanently breaks an Apache ensemble (H.9 in
+    /// docs/conformance/pitfalls.md).
     private func addForeign(_ message: LearnerMessage, to bytes: inout ByteBuffer) {
         guard knobs.hasForeignRequests, case .request(var request) = message, oneIn(10) else {
             return

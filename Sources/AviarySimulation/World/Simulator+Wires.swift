@@ -77,7 +77,7 @@ extension Simulator {
         put(.bytes(rest), from: side, wire)
     }
 
-    /// Sends bytes at the link's bandwidth, in pieces of a tenth of a second.
+    /// Sends bytes at the link's bandwidth, in chunks that each take 100 ms to transmit.
     private func trickle(_ bytes: ByteBuffer, from side: Wire.Side, _ wire: Wire) {
         var rest = bytes
         let rate = knobs.linkBytesPerSecond

@@ -85,7 +85,7 @@ final class Wire {
     var touches: Deque<(behind: Int, sessions: [SessionID])> = []
     var sentToAcceptor = 0
     var takenByAcceptor = 0
-    /// For the checker: the history of the tree that was sent.
+    /// For the checker: the ledger position of the last transaction in the snapshot that was sent.
     var sentTree = Ledger.Place.start
     /// For `ApacheHabit`: the proposals since the ACK of NEWLEADER that are not yet acknowledged.
     var owed: Deque<Zxid> = []
@@ -94,7 +94,8 @@ final class Wire {
     var isStreaming = false
     var logPosition: LogHistory.Position?
 
-    /// For sabotage, while history is sent: the last transaction, held back until the next message.
+    /// For an injected bug that omits a transaction during synchronization: the latest
+    /// transaction's messages, held back until the next message.
     var lastOfHistory: [LeaderMessage]?
 
     // At a learner's end.
@@ -104,7 +105,7 @@ final class Wire {
     var hasAcknowledgedHistory = false
     /// Reads the tree that follows a `snap`.
     var snapshot: (zxid: Zxid, reader: TreeReader)?
-    /// For sabotage: a message that is held back, and delivered with the next.
+    /// For an injected bug: a message that is held back, and delivered with the next one.
     var held: LeaderMessage?
 
     weak var client: (any WireClient)?

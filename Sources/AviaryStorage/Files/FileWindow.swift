@@ -6,7 +6,7 @@ struct FileWindow: Sendable {
     /// Bytes in the file when reading began.
     let size: Int
     private(set) var bytes: [UInt8] = []
-    /// The file's offset of the first byte in the window.
+    /// The file offset of the first byte in the window.
     private(set) var start = 0
     /// The decompressed content of a compressed file; offsets and `size` then refer to it.
     private let content: DecompressedSnapshot?

@@ -32,8 +32,8 @@ extension TransactionLog where Files: ~Copyable {
     ) throws(StorageError) -> ReplacedFiles? {
         try roll()
         let number = try ReplacedFiles.next(snapshots.files, logs: files)
-        // Trim first too, because an interrupted truncation may have left an extra set of replaced
-        // files.
+        // Apply the retention limit before the truncation as well as after it, because an
+        // interrupted truncation may have left an extra set of replaced files.
         try ReplacedFiles.trim(to: ReplacedFiles.maximumCount, &snapshots.files, logs: &files)
         try snapshots.replaceAll(after: zxid, number)
         try cut(after: zxid, number)

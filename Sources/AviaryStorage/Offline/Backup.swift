@@ -87,8 +87,8 @@ package struct Backup: Sendable {
         let newest = try copySnapshots(files, &target)
         try copyLogs(neededBy: newest, logFiles, &target, pause)
         epochs = try FileCopy.copyEpochs(from: files, to: &target)
-        // The copied logs may date from the member's recovery even if that has finished since, so
-        // mark the copy as recovering.
+        // The member may have finished recovering during the backup, but the logs copied before
+        // then may be incomplete. So mark the copy as recovering.
         if wasRecovering, !epochs.contains(RecoveringFile.name) {
             try RecoveringFile.write(in: &target)
             epochs.append(RecoveringFile.name)

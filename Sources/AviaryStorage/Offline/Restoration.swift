@@ -62,8 +62,8 @@ package struct Restoration: Sendable {
             let reason = "the transaction before it is \(tree.lastProcessedZxid)"
             throw try outside(limit, because: reason, files, logFiles)
         }
-        // This is only a warning, because backups made by earlier releases may record a commit that
-        // happened after their logs were copied.
+        // Logs that end before the commit point cause only a warning, because backups made by
+        // earlier releases may record a commit that happened after their logs were copied.
         if limited.limit == nil, let summary = try LineageFile.load(last: .zero, in: files),
             summary.committed.counter > 0, summary.committed > tree.lastProcessedZxid
         {

@@ -4,8 +4,8 @@ import AviaryWire
 /// The epoch that a restored tree begins.
 ///
 /// A server refuses clients that have seen a later zxid than its own. The last zxid of the original
-/// server is unknown, so the restored tree starts an epoch later than any that it could have
-/// reached.
+/// server is unknown, so the restored tree starts an epoch later than any that the original server
+/// could have reached.
 package enum RestoredEpoch {
     /// The highest epoch allowed, which leaves half of the range for future elections.
     private static let highest = Int64(Int32.max / 2)

@@ -11,7 +11,8 @@ struct DigestCheck: Sendable {
     private var first: Zxid?
 
     mutating func begin(_ zxid: Zxid, _ trailer: SnapshotReader.Trailer, _ digest: UInt64) {
-        // A leader's snapshot has no digest, and contains nothing from a later epoch.
+        // A snapshot received from a leader has no digest, and may be fuzzy. It contains nothing
+        // from a later epoch, though, so digests must match from the next epoch on.
         comparedFrom = trailer.digestZxid?.next ?? Zxid(epoch: Int64(zxid.epoch) + 1)
         if trailer.digestZxid == zxid && trailer.digest != digest { suspect = zxid }
     }

@@ -107,9 +107,9 @@ extension Recovery {
 
     /// Adds an entry to the in-memory tail of the log, which becomes `history`.
     ///
-    /// Entries up to the snapshot's zxid are kept only if they are from the snapshot's epoch,
-    /// because the same leader ordered them and the snapshot. If the snapshot came from another
-    /// server, this log's entries of an earlier epoch may never have been committed.
+    /// Entries up to the snapshot's zxid are kept only if they are from the snapshot's epoch. An
+    /// epoch has a single leader, so those entries must be part of the snapshot's history. Entries
+    /// of an earlier epoch may never have been committed, if the snapshot came from another server.
     private mutating func remember(_ zxid: Zxid, _ reader: LogReader) {
         if let last = recent.last, zxid <= last { return }
         if let start, zxid <= start.zxid && zxid.epoch != start.zxid.epoch { return }
@@ -205,7 +205,7 @@ extension Recovery {
     }
 
     /// Truncates a log if possible. A read-only log, such as another user's, can stay as it is: new
-    /// entries go to another file, and such a tail is also valid in a log that is not the last.
+    /// entries go to another file, and recovery accepts an untruncated tail in earlier logs too.
     ///
     /// - Returns: whether the log was truncated.
     private mutating func shorten<Files: FileSystem & ~Copyable>(

@@ -78,8 +78,8 @@ struct Replacement {
         self.name = entry.name
         self.snapshot = snapshot
         number = lines.dropFirst().first.flatMap { Int($0) }
-        // A marker from version 0.1.0 has one line: it does not say whether the snapshot is the
-        // latest, and keeps no old files.
+        // A marker written by version 0.1.0 has only the snapshot's name. In that case, do not
+        // assume that the snapshot is newer than the old data, and do not keep the old files.
         isLatest = entry.name == Self.marker && lines.count > 1
     }
 

@@ -135,7 +135,7 @@ struct SnapshotReader: Sendable {
             }
             try checkSeal(files)
             trailer.reach = max(trailer.reach, zxid)
-            // Written by a server that has not applied any transaction yet.
+            // A server that has not applied any transaction yet writes zero for both fields.
             let isEmpty = zxid == .zero && digest == 0
             if !isEmpty && version == TxnDigest.currentVersion {
                 trailer.digestZxid = zxid

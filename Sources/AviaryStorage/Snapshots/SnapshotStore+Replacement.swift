@@ -5,8 +5,8 @@ extension SnapshotStore where Files: ~Copyable {
     /// Sets aside every snapshot that may contain transactions after `zxid`, judging by its name,
     /// digest, last zxid and node stats.
     ///
-    /// Any pending snapshot of a later tree must be cancelled. Source: none; ZooKeeper 3.9.5 keeps
-    /// them (docs/conformance/pitfalls.md, H.1).
+    /// The caller must cancel any pending snapshot of a later tree. Deviation: ZooKeeper 3.9.5
+    /// keeps later snapshots when it truncates the log (docs/conformance/pitfalls.md, H.1).
     ///
     /// - Parameter number: the number for `ReplacedFiles`.
     /// - Throws: `missing`, with nothing changed, if the tree at `zxid` cannot be recovered from

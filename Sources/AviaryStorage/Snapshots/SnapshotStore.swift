@@ -7,9 +7,10 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
     var logFiles: Files
     /// Snapshots that were written here or that a purge found intact; they are not read again.
     var whole: [SnapshotFile] = []
-    /// The zxid of the last snapshot received from a leader since startup. If the log still ends
-    /// there, the next replacement deletes the old files instead of setting them aside. Initially
-    /// zero, because an empty tree is not worth keeping either.
+    /// The zxid of the last snapshot received from a leader since startup. If nothing has been
+    /// logged after it, the files hold only a copy of a leader's data, so the next replacement
+    /// deletes them instead of keeping them as `ReplacedFiles`. Initially zero, because an empty
+    /// tree is not worth keeping either.
     var received = Zxid.zero
     let compression: SnapshotCompression
 

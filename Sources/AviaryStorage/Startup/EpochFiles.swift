@@ -127,8 +127,8 @@ package enum EpochFiles {
                     + "transactions up to \(last), which is epoch \(epoch): these files are inconsistent; "
                     + StorageError.remedy(joiningWithout: files.directory), file: Self.current)
         }
-        // Apache first writes the new epoch to this file, and may have been interrupted before the
-        // rename.
+        // Apache's server writes a new epoch to `currentEpoch.tmp` first, and may have crashed
+        // before renaming that file to `currentEpoch`.
         let announced = try Self.epoch(announced, in: files) ?? epoch
         return (epoch...accepted).contains(announced) ? announced : epoch
     }

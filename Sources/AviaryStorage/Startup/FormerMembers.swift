@@ -1,9 +1,9 @@
 import AviaryWire
 import Zab
 
-/// The member list that a server had when its data was set aside or restored. The file is next to
-/// `myid`, and has the format of the `membership` file. Even an empty file shows that the server
-/// once had data.
+/// The member list that a server had before an operator ran `data set-aside` or `restore` on its
+/// data. It is stored in the file `former-members` next to `myid`, in the format of the
+/// `membership` file. Even an empty file shows that the server once had data.
 package struct FormerMembers: Sendable {
     package static let name = "former-members"
 
@@ -20,8 +20,8 @@ package struct FormerMembers: Sendable {
     }
 
     /// The member list to use instead of an outdated `zoo.cfg` of the same ensemble; nil if
-    /// `zoo.cfg` is current, or belongs to another ensemble. The list has no version, as if an
-    /// operator had written it, so the list of any running ensemble overrides it.
+    /// `zoo.cfg` is current, or belongs to another ensemble. The result has configuration version
+    /// 0, like a list that an operator wrote, so any running ensemble's configuration overrides it.
     package func replacing(_ listed: StoredMembership, discarding discarded: String?)
         -> StoredMembership?
     {

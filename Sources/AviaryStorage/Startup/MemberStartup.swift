@@ -249,8 +249,9 @@ package struct MemberStartup: Sendable {
         return hasData && stored == nil ? settings.former?.members : former
     }
 
-    /// Persists the startup state. The change that clears a condition is made last, so that a
-    /// restart after a crash detects the same condition again.
+    /// Persists the startup state. The evidence that a new history is needed (the old membership,
+    /// or the `standalone` file) is overwritten or removed last, so that a restart after a crash
+    /// reaches the same decision.
     private func store<Files: FileSystem & ~Copyable>(in files: inout Files) throws(StorageError) {
         if recovered.condition.isRecovering { try RecoveringFile.write(in: &files) }
         try EpochFiles.save(

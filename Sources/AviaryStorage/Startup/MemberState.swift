@@ -2,8 +2,8 @@ package import AviaryCore
 package import AviaryWire
 package import Zab
 
-/// Performs a running member's writes to the files beside its snapshots, in the server and in the
-/// simulator.
+/// Keeps a running member's metadata files, such as its lineage and membership, up to date. Shared
+/// by the server and the simulator.
 package struct MemberState: Sendable {
     private var membership: StoredMembership
     private var history: HistoryID?

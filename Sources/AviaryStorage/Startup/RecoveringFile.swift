@@ -1,5 +1,5 @@
-/// A marker file that exists from when a member starts without data until it has entered an epoch.
-/// See rule 1 of docs/protocol.md.
+/// A marker file that a member creates when it starts without data, and removes once it has
+/// synchronized with a leader and entered that leader's epoch. See rule 1 of docs/protocol.md.
 package enum RecoveringFile {
     package static let name = "recovering"
 
@@ -14,7 +14,7 @@ package enum RecoveringFile {
         try files.replace(name, with: text)
     }
 
-    /// Returns when the file is durable.
+    /// Durably records that this member has seen a server with data, so the ensemble is not new.
     package static func noteEnsembleExists<Files: FileSystem & ~Copyable>(in files: inout Files)
         throws(StorageError)
     {

@@ -15,8 +15,8 @@ package struct Repair: Sendable {
 
     package static let marker = "repairing"
 
-    /// Returns nil if the directory has never belonged to an ensemble member, since it may then
-    /// hold the only copy of the data.
+    /// Returns nil if the directory has never belonged to an ensemble member. Such a directory may
+    /// hold the only copy of its data, which must not be replaced.
     init?<Files: FileSystem & ~Copyable>(
         after cause: StorageError, recorded: LogSummary?, in files: borrowing Files,
         logs logFiles: borrowing Files
@@ -30,7 +30,8 @@ package struct Repair: Sendable {
         var known =
             try LineageFile.load(last: .zero, named: Self.marker, in: files) ?? recorded
             ?? LogSummary(last: .zero, committed: SnapshotFile.sorted(entries).last?.zxid ?? .zero)
-        // A log proves that its epoch was established, even if no commit point was recorded yet.
+        // A log file proves that a leader established the epoch in the file's name. So the start of
+        // that epoch counts as committed, even if no commit point was recorded yet.
         known.committed = max(known.committed, logged)
         known.last = known.committed
         known.history = try HistoryFile.load(in: files)
@@ -60,7 +61,8 @@ package struct Repair: Sendable {
     ) throws(StorageError) -> ReplacedFiles? {
         if hasBegun { return nil }
         try LineageFile.save(known, named: Self.marker, in: &store.files)
-        // A restarted repair must not evict the files that its first attempt kept.
+        // Skip the retention limit when a repair restarts, because it could delete the damaged
+        // files that the first attempt saved.
         if cause.file != Self.marker {
             try ReplacedFiles.trim(
                 to: ReplacedFiles.maximumCount - 1, &store.files, logs: &store.logFiles)
@@ -102,8 +104,8 @@ extension StorageError {
         return text + (text.count { $0 == "(" } > text.count { $0 == ")" } ? ")" : "")
     }
 
-    /// This error, with its advice replaced by advice that is safe for an ensemble member, if the
-    /// files belong to a member.
+    /// If the files belong to an ensemble member, returns this error with a remedy that is safe for
+    /// a member. Otherwise returns the error unchanged.
     package func advising<Files: FileSystem & ~Copyable>(for files: borrowing Files) -> StorageError
     {
         guard isDamage, (try? LineageFile.load(last: .zero, in: files)) != nil,

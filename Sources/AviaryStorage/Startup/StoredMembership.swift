@@ -84,8 +84,8 @@ extension StoredMembership {
             if stored == nil { found.addresses = logged.electionAddresses }
         }
         let version = found.latest.version
-        // A version whose counter is 0 is not a reconfiguration: it only repeats the members that
-        // an operator listed.
+        // A configuration's version is a zxid. If its counter is 0, no reconfig transaction
+        // produced the configuration, which only repeats the members that an operator listed.
         let isLater =
             version.counter > 0
             && (found.committed.version, version) > (

@@ -202,7 +202,8 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
             let hasGroup =
                 fchown(descriptor, old.owner, old.group) == 0
                 || fchown(descriptor, .max, old.group) == 0
-            // If the group cannot be preserved, give the new group only the permissions of others.
+            // If the group cannot be preserved, copy the "other" permission bits to the group bits,
+            // so that the new group gains no extra access.
             let mode = hasGroup ? old.mode & 0o777 : old.mode & 0o707 | (old.mode & 0o7) << 3
             if fchmod(descriptor, mode) != 0 { throw files.failed("set the mode of", unfinished) }
         }

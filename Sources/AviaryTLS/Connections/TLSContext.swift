@@ -130,8 +130,8 @@ package final class TLSContext: Sendable {
         return !verifier.isRevoked(chain)
     }
 
-    /// Returns the context together with its verifier, because any session that the context resumes
-    /// was verified by that verifier.
+    /// Returns the context and its verifier from the same reload, because a resumed TLS session
+    /// must be checked by the verifier that checked its original handshake.
     func context(for role: TLSRole) -> (NIOSSLContext, CertificateVerifier) {
         material.withLock {
             guard let context = $0.contexts[role] else {

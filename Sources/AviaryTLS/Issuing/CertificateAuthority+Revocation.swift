@@ -71,8 +71,8 @@ extension CertificateAuthority {
                     for entry in entries { all.serialize(entry) }
                 }
             }
-            // The CRL number must increase with each list. The entry count does, because entries
-            // are never removed.
+            // The CRL number must increase with each list. It is derived from the entry count,
+            // which only grows because entries are never removed.
             try list.serialize(explicitlyTaggedWithTagNumber: 0, tagClass: .contextSpecific) {
                 try writeExtensions(number: entries.count + 1, to: &$0)
             }

@@ -32,7 +32,7 @@ final class CertificateVerifier: Sendable {
 
     /// Source: jdk.tls.maxCertificateChainLength, Java 17.
     static let maximumChainLength = 10
-    /// The limit on partial paths explored by name matching.
+    /// The maximum number of partial certification paths to try while searching for a trust anchor.
     private static let maximumSearchSteps = 32
     /// The maximum number of paths whose signatures are verified. Verification starts at the trust
     /// anchor, so a forged path costs only one signature check.

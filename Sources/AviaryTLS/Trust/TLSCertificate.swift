@@ -77,7 +77,7 @@ import SwiftASN1
             return "\(prefix): its key usage lacks digitalSignature"
         }
         let type = self[AVIARY_NETSCAPE_TYPE]
-        // The bits follow the tag, the length and the count of unused bits.
+        // The usage flags follow the BIT STRING's tag, length and count of unused bits.
         let bits = type.isEmpty ? 0xFF : type.dropFirst(3).first ?? 0
         return bits & (role == .client ? 0x80 : 0x40) == 0 ? "\(prefix), by its nsCertType" : nil
     }

@@ -12,7 +12,7 @@ struct BenchNodes: Sendable {
     let data: [UInt8]
     private let begun = Begun()
 
-    /// How many of the prepared nodes may exist.
+    /// The number of `prepared` nodes whose creation has started, and which cleanup must delete.
     private final class Begun: Sendable {
         let count = Atomic<Int>(0)
     }
@@ -36,7 +36,8 @@ struct BenchNodes: Sendable {
         self.root = root
         data = (0..<plan.size).map { _ in .random(in: 0...255, using: &random) }
         let count = plan.workload == .watch ? 1 : plan.workload.needsNodes ? plan.nodes : 0
-        // A workload that needs no nodes still picks one at random, so the list is never empty.
+        // Every workload picks a random node from this list, even if it does not use the node, so
+        // the list must not be empty.
         prepared = count == 0 ? [root] : (0..<count).map { root / "n\($0)" }
     }
 

@@ -245,7 +245,8 @@ extension BenchResult {
     }
 }
 
-/// Runs `body`, and cancels it on a signal. A value that it still returns is used.
+/// Runs `body`, and cancels it on a signal. If `body` returns a value despite the cancellation,
+/// that value is returned.
 ///
 /// - Throws: `.interrupted` in place of any error that `body` throws after the signal.
 private func untilSignal<Value: Sendable>(

@@ -2,7 +2,8 @@ import AviaryClient
 import AviaryConfiguration
 import AviaryTLS
 
-/// The certificates that the servers of an ensemble's directory report as loaded.
+/// The certificates that the running servers report as loaded, for the servers in a directory
+/// created by `aviary init`.
 struct Deployment {
     enum Report {
         /// The server's answer to `conf`.

@@ -88,8 +88,8 @@ struct EnsembleCA {
         return try (trusted.map { try $0.certificateText } + foreign.map(\.text)).joined()
     }
 
-    /// The revocation lists, one for each trusted CA. Folders of earlier releases have no lists
-    /// yet, which counts as empty.
+    /// The revocation lists, one for each trusted CA. A missing file counts as empty, because
+    /// directories created by earlier releases have none.
     func revocationText(adding certificates: [IssuedCertificate] = []) throws -> String {
         let previous = try FileText.read(revocationPath) ?? ""
         if Files.exists(revocationPath), let error = TLSFiles.readRevocations(Array(previous.utf8))

@@ -86,8 +86,8 @@ struct EnsembleGrowth {
     ]
 
     /// Derives a new server's `zoo.cfg` from an existing member's, so that the operator's changes
-    /// carry over. The file lists only one new server, because several new servers could form a
-    /// quorum of their own.
+    /// carry over. The file lists the existing members and this server, but no other new server,
+    /// because several new servers could form a quorum of their own.
     private func configuration(of server: SecuredServer, like model: ServerFolder) -> String? {
         guard let original = model.configuration else { return nil }
         var text = SettingsText(original)

@@ -3,7 +3,7 @@ import AviarySystem
 import AviaryWire
 import Zab
 
-/// The servers of a `zoo.cfg`, of Aviary or Apache, which may be on other machines.
+/// The servers listed in an Aviary or Apache `zoo.cfg`. They may run on other machines.
 struct ExistingEnsemble {
     let names: ServerNames
     /// The absolute path of the directory that contains the file.

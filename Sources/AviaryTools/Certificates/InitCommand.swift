@@ -95,8 +95,8 @@ package struct InitCommand: ParsableCommand {
     @Flag(help: "One JSON object for scripts.")
     var json = false
 
-    /// The valid base ports. A server's ports range from 100 below the base to 1,607 above it, and
-    /// members may share a machine.
+    /// The valid base ports. A server's ports range from 100 below the base to 1,607 above it. The
+    /// upper bound also leaves room for the port offsets of members that share a machine.
     private static let ports = 1_124...63_900
 
     private var clientNames: [String] {

@@ -75,8 +75,8 @@ struct RotateCACommand: AsyncParsableCommand {
         }
     }
 
-    /// The sides whose CA to rotate. Steps after `add` apply only to sides with a rotation in
-    /// progress.
+    /// The CAs to rotate: the clients', the members', or both. Steps after `add` apply only to a CA
+    /// whose rotation is in progress.
     private func sides(of ensemble: SecuredEnsemble) throws(UsageError) -> [EnsembleCA.Side] {
         let sides = EnsembleCA.Side.allCases.filter {
             (only ?? $0) == $0 && (step == .add || ensemble[$0].stage != nil)

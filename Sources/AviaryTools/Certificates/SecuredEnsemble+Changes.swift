@@ -101,7 +101,8 @@ extension SecuredEnsemble {
         return try concerned.flatMap { try publishRevocations($0.side) }
     }
 
-    /// Writes the trust stores and revocation lists of one side into all folders.
+    /// Writes the trust stores and revocation lists of the clients' or members' CA into all
+    /// folders.
     ///
     /// - Returns: the files to copy.
     func publishTrust(_ side: EnsembleCA.Side) throws -> [String] {

@@ -66,8 +66,8 @@ struct SecuredEnsemble {
 
     func subject(of client: String) -> String { "CN=\(client),O=\(name)" }
 
-    /// The node that a client owns if the root is closed; nil for the administrator, who needs
-    /// none, and for the reserved name `zookeeper`.
+    /// The top-level node that a client owns with `--closed-root`; nil for the administrator, who
+    /// needs none, and for the reserved name `zookeeper`.
     static func subtree(of client: String) -> String? {
         [administrator, "zookeeper"].contains(client) ? nil : "/\(client)"
     }

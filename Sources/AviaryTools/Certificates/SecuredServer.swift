@@ -35,8 +35,8 @@ struct SecuredServer: Sendable, Hashable {
 
     var securePort: Int { Self.firstSecurePort + portOffset }
     var plainPort: Int { 2181 + portOffset }
-    /// The admin port: near 8080 for a small offset. With a large offset that could exceed the port
-    /// range, so the port is derived from the secure port instead.
+    /// The admin port: 8080 plus the port offset, if the offset is small. With a large offset the
+    /// sum could exceed 65535, so the port is derived from the secure port instead.
     var adminPort: Int { portOffset < 100 ? 8080 + portOffset : securePort + 100 }
 
     /// The server's line in a `zoo.cfg`. A local server's line includes the plaintext port for
@@ -66,7 +66,7 @@ struct ServerNames {
 
     /// - Parameters:
     ///   - firstPort: the TLS client port of the first server on each machine.
-    ///   - present: existing servers, whose ports and numbers the new servers continue. Naming an
+    ///   - present: the existing servers. New servers get the next free ids and ports. Naming an
     ///     existing server does not add it again.
     init(
         _ text: String, firstPort: Int = SecuredServer.firstSecurePort,

@@ -6,8 +6,8 @@ struct ServerTexts {
     /// The superuser's name and the hash of the password.
     let superDigest: String
     let layout: ServerLayout
-    /// The applications' nodes with their owners, as in `/app:CN=app,O=orders`; nil if the root
-    /// stays open.
+    /// The applications' nodes with their owners, as in `/app:CN=app,O=orders`; nil without
+    /// `--closed-root`.
     let subtrees: [String]?
     /// The metrics port for a remote Prometheus. It applies to the first server on each machine;
     /// further servers add their port offset.
@@ -65,8 +65,9 @@ struct ServerTexts {
         """
     }
 
-    /// The default port is left implicit, so that a server still starts, without its admin server,
-    /// if that port is taken.
+    /// The admin server's settings. The default port is omitted, because a port conflict fails
+    /// startup only if the port is set explicitly. Otherwise the server runs without its admin
+    /// server.
     private var adminAddress: String {
         let port = server.portOffset == 0 ? "" : "\nadmin.serverPort=\(server.adminPort)"
         return "admin.serverAddress=127.0.0.1" + port

@@ -47,8 +47,8 @@ struct ChartJobOptions: ParsableArguments {
     }
 
     /// Reconfigures the ensemble to the members that `target` computes from the current members. If
-    /// the pods have agents, the agents would undo such a change, so this method then only waits
-    /// until `check` passes.
+    /// the pods run agents that manage the membership, those agents would undo the change, so this
+    /// method only waits until `check` passes.
     ///
     /// - Parameter current: the pods that are currently running.
     func reconfigure(
