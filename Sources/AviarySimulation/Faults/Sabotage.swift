@@ -68,34 +68,34 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
 
     package var explanation: String {
         switch self {
-        case .acknowledgesEarly: "a disk says that an entry is safe before it is"
-        case .acknowledgesHistoryEarly: "the same, but only for what a leader brings a learner to"
-        case .ignoresWriteErrors: "a disk says that an entry is safe though writing it failed"
+        case .acknowledgesEarly: "a disk reports an entry as durable before it is synced"
+        case .acknowledgesHistoryEarly: "the same, but only while a learner synchronizes"
+        case .ignoresWriteErrors: "a disk reports an entry as durable after a failed write"
         case .commitsOutOfOrder: "a follower applies two transactions in the wrong order"
         case .keepsSnapshots:
-            "a truncation leaves snapshots of what it removes, and a start writes one"
+            "a truncation keeps later snapshots, and a server writes a snapshot at startup"
         case .installsInMemory: "a leader's snapshot is used and not written to disk"
-        case .keepsOldLog: "a leader's snapshot leaves the log of before in its place"
-        case .losesEpochs: "epochs are said to be safe and not written"
+        case .keepsOldLog: "a learner keeps its old log after installing a snapshot"
+        case .losesEpochs: "epochs are reported as durable without being written"
         case .proposesForeignRequests:
-            "a leader makes a transaction of a check that a learner hands on"
+            "a leader proposes a check request that a learner has forwarded"
         case .skipsHistory: "a leader leaves a transaction out of the history that it sends"
         case .listsAllEphemerals:
-            "the end of a session lists all its ephemerals, longer than a server reads"
-        case .overflowsEpochs: "a leader out of zxids goes on with those of the next epoch"
-        case .refusesEarly: "a leader ends a session for its client before a quorum has"
+            "a closeSession transaction lists all ephemerals, even beyond the size limit"
+        case .overflowsEpochs: "a leader's zxid counter overflows into the next epoch"
+        case .refusesEarly: "a leader reports a session as expired before that is committed"
         case .followsTheForgetful:
             "a server follows a leader that lacks committed transactions"
         case .yieldsToStrangers: "a leader steps down for a server of another history"
-        case .countsUnsynced: "a server that starts takes its log for safe, synced or not"
+        case .countsUnsynced: "a starting server treats unsynced log entries as durable"
         case .createsTreesAtOnce:
-            "servers without data elect each other before they have heard of all others"
+            "empty servers elect a leader before all other servers have responded"
         case .decidesInOneQuorum:
             "a server that starts asks only the old members, though new ones are proposed"
         case .leadsWithoutQuorum: "a leader that has lost its quorum serves until syncLimit"
         case .expiresWithoutGrace: "a new leader expires sessions that the old one may still serve"
         case .skipsSyncConfirmation: "a leader answers syncs without asking a quorum"
-        case .backsAnyCandidate: "voters take restored data for none, and back it for its epoch"
+        case .backsAnyCandidate: "voters treat a restored member as empty, and elect it by epoch"
         case .ignoresGaps: "a member serves though the middle of its log is missing"
         case .ignoresLostTails: "a member votes though its log ends before what it has committed"
         case .waitsForOwnDisk: "a leader commits nothing while its own disk hangs"
@@ -104,7 +104,7 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .waitsForSnapshots: "a leader reads its log for a learner only after its snapshot"
         case .ignoresBackpressure: "a leader queues a learner's whole history on its link"
         case .ignoresPartialMessages: "a member counts as silent while its long message arrives"
-        case .writesWithoutWindow: "members take all writes that their clients send"
+        case .writesWithoutWindow: "members accept their clients' writes without flow control"
         case .proposesAllForwarded: "a leader proposes all that a learner forwards, in one step"
         case .appliesBacklogAtOnce: "a learner applies a backlog of commits in one step"
         case .resumesSilently: "a leader does not ping its followers after a pause"
