@@ -13,7 +13,7 @@ package struct ConfigurationError: Error, Hashable, CustomStringConvertible {
         self.reason = reason
     }
 
-    /// - Parameter reason: the rest of the message, which starts with the entry's key and value.
+    /// - Parameter reason: the text that follows the entry's key and value in the error message.
     init(file: String, _ entry: PropertiesText.Entry, _ reason: String) {
         let given = entry.value.isEmpty ? entry.key : entry.redacted
         let isInFile = entry.source == nil

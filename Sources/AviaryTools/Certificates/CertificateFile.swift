@@ -5,7 +5,8 @@ import AviaryTLS
 struct CertificateFile: Hashable {
     let path: String
     let side: EnsembleCA.Side
-    /// The folder below the ensemble's, such as `zk1.example` or `clients/app`.
+    /// The folder of the server or client that owns this certificate, relative to the ensemble
+    /// folder; for example `zk1.example` or `clients/app`.
     let holder: String
     /// The archive of this file's earlier certificates, without their keys, kept so that they can
     /// be revoked.

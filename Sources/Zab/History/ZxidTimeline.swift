@@ -1,8 +1,8 @@
 import AviaryWire
 import DequeModule
 
-/// The log's last zxid at recent heartbeats. A disk or learner that has not reached the position
-/// from some time ago lags by at least that time.
+/// Records the last zxid in the log at each recent heartbeat, to measure lag. A disk or learner
+/// that has not reached the zxid recorded N milliseconds ago is at least N milliseconds behind.
 struct ZxidTimeline: Sendable {
     private var samples: Deque<(zxid: Zxid, time: Instant)> = []
 
