@@ -88,6 +88,7 @@ def main():
                     print(f'  VIOLATION: {complaint}', flush=True)
     except KeyboardInterrupt:
         print('\ninterrupted')
+        sys.exit(130)
     finally:
         harness.stop_all()
         print(series.summary(), flush=True)

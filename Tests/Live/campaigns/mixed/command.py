@@ -121,6 +121,7 @@ def main():
                 results.append(run(kinds, has_reconfig, options.kills, directory))
     except KeyboardInterrupt:
         print('\ninterrupted')
+        sys.exit(130)
     finally:
         harness.stop_all()
         if not any(folder.iterdir()):

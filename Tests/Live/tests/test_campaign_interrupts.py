@@ -1,0 +1,39 @@
+"""A campaign that is interrupted does not report success."""
+import os
+import signal
+import subprocess
+import tempfile
+import unittest
+
+import harness
+from harness.marks import needs_kazoo
+
+# Started in place of each server. The first one interrupts the campaign.
+INTERRUPTER = """sh -c 'mkdir "$TMPDIR/sent" && kill -INT $PPID' {cfg}"""
+
+
+def restore_sigint():
+    """A shell's background jobs ignore SIGINT, and their children inherit that."""
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+
+
+@needs_kazoo
+class Interrupts(unittest.TestCase):
+
+    def assert_exits_with_130(self, script, *arguments):
+        with tempfile.TemporaryDirectory() as folder:
+            campaign = subprocess.run(
+                [harness.ROOT / "Scripts" / script, "--server", INTERRUPTER, *arguments], check=False, text=True,
+                capture_output=True, env={**os.environ, "TMPDIR": folder}, preexec_fn=restore_sigint)
+        self.assertIn("interrupted", campaign.stdout, campaign.stderr)
+        self.assertEqual(campaign.returncode, 130, campaign.stderr)
+
+    def test_histories(self):
+        self.assert_exits_with_130("histories", "--nodes", "100")
+
+    def test_mixed(self):
+        self.assert_exits_with_130("mixed", "--only", "aviary,aviary,aviary")
+
+
+if __name__ == "__main__":
+    harness.main()
