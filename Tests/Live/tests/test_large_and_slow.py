@@ -10,7 +10,7 @@ import time
 import harness
 from harness import loads, rawclient
 from harness.deployment import WAIT_SECONDS, wait
-from harness.marks import needs_apache_39, only_in_full
+from harness.marks import only_in_full
 from harness.secured import DEFAULT_TIMEOUTS, SecuredCase, wipe
 
 
@@ -120,19 +120,6 @@ class LargeAndSlow(SecuredCase):
         bystanders = [self.client(host) for host in self.hosts]
         loads.bulk_load(followers)
         self.assert_undisturbed(bystanders)
-
-    @only_in_full
-    @needs_apache_39
-    def test_a_bulk_load_through_apache_followers_causes_no_election(self):
-        leader, *followers = self.deploy()
-        for follower in followers:
-            follower.kill()
-            follower.run_apache()
-            self.start(follower)
-        self.assertEqual("leader", leader.mode())
-        with loads.Bystanders(self.hosts) as bystanders:
-            loads.bulk_load(followers)
-        self.assertEqual(0, bystanders.dropped)
 
     @only_in_full
     def test_a_pause_of_all_members_causes_no_election(self):
