@@ -35,7 +35,7 @@ package struct ConfigurationWarning: Sendable, Hashable, CustomStringConvertible
     /// names that source.
     package var line: Int?
     package var key: String
-    /// The rest of the message, which starts with the key; for example "has no effect: …".
+    /// The text that follows the key; for example "has no effect: …".
     package var message: String
     /// Whether this is only informational.
     package var isNote = false

@@ -75,7 +75,7 @@ extension QuorumPeer {
         // The quorum port, on a leader.
         case learnerConnected(LinkID)
         case learnerLost(LinkID)
-        /// The learner has read more of the snapshot that it is being sent.
+        /// The learner has read more of its snapshot, or more of the log has been read for it.
         case learnerProgressed(LinkID)
         /// The answer to `awaitDrain`.
         case learnerDrained(LinkID)

@@ -482,7 +482,8 @@ extension Leader {
         case .epochsSaved: advance(&durable, at: now, into: &effects)
         case .learnerConnected(let link): connected(link, at: now)
         case .learnerLost(let link): lost(link)
-        case .learnerProgressed(let link): progressed(link, at: now)
+        case .learnerProgressed(let link):
+            if progressed(link, at: now) { prolongSynchronization(at: now) }
         case .learnerDrained(let link): drained(link, at: now, durable, into: &effects)
         case .learnerSending(let link): receivedBytes(from: link, at: now)
         case .receivedFromLearner(let messages, let link):

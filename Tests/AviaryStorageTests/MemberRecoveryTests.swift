@@ -261,6 +261,44 @@ struct MemberRecoveryTests {
         #expect(entries == logged(member.history.entries[3..<28]))
     }
 
+    /// The batch is at the start of a long range, or after a long search.
+    @Test(arguments: [1, 199])
+    func `a scan reads a bounded part of the log in each step`(first: Int) throws {
+        var member = try MemberDirectory(seed: 16)
+        try member.append(200)
+        let files = try member.directory.files()
+        var step = LogHistory.Step.unfinished(
+            try LogHistory.Scan(
+                Zxid(Int64(first))...Zxid(200), batchBytes: 1, limitBytes: .max, resumingAt: nil,
+                in: files))
+        var steps = 0
+        while case .unfinished(let scan) = step {
+            step = try scan.step(in: files)
+            steps += 1
+        }
+        #expect(steps >= 198)
+        guard case .finished(let batch) = step else { return }
+        #expect(batch?.entries == logged(member.history.entries[(first - 1)...first]))
+    }
+
+    @Test func `a scan finds no history if its next log is purged between two steps`() throws {
+        var member = try MemberDirectory(seed: 17)
+        try member.append(2)
+        try member.log.roll()
+        try member.append(2)
+        let scan = try LogHistory.Scan(
+            Zxid(2)...Zxid(4), batchBytes: 1, limitBytes: .max, resumingAt: nil,
+            in: member.directory.files())
+        guard case .unfinished(let rest) = try scan.step(in: member.directory.files()) else {
+            Issue.record("the scan took only one step")
+            return
+        }
+        member.directory["log.3"] = nil
+        let step = try rest.step(in: member.directory.files())
+        if case .finished(nil) = step { return }
+        Issue.record("the scan continued: \(step)")
+    }
+
     @Test func `H.11: a history with a gap is none`() throws {
         var member = try MemberDirectory(seed: 14)
         for _ in 0..<3 {

@@ -479,6 +479,23 @@ struct LeaderTests {
         #expect(proposals(in: bench.step(.propose(proposal(zxid(2, 9))))) == [9])
     }
 
+    @Test(arguments: [true, false])
+    func `a learner times out only if the log read for it stalls`(isStalled: Bool) {
+        var bench = leadingInBatches()
+        let late = LinkID(11)
+        commit(1...8, on: &bench)
+        _ = bench.meet(2, link: 11)
+        _ = bench.fromLearner(.ackEpoch(lastZxid: zxid(2, 1), currentEpoch: 2), link: 11)
+        var effects: [QuorumPeer.Effect] = []
+        for _ in 0..<bench.peer.maximumLearnerLag / 100 {
+            if !isStalled { bench.step(.learnerProgressed(late)) }
+            _ = bench.fromLearner(.ping(zxid(2, 8), touched: []), link: 10)
+            effects += bench.pass(100)
+        }
+        #expect(bench.peer.lastStepDownReason == nil)
+        #expect(effects.contains(.disconnectLearner(late)) == isStalled)
+    }
+
     @Test func `a learner is disconnected if the log fails in the middle of its history`() {
         var bench = leadingInBatches()
         let late = LinkID(11)

@@ -160,21 +160,21 @@ extension DiskThreads {
         logger.log(level: zxid < last ? .warning : .notice, message, metadata: metadata)
     }
 
-    /// Reads the next batch of the transactions that a learner is missing.
+    /// Takes one step in reading the transactions that a learner is missing.
     func readHistory(
         _ range: ClosedRange<Zxid>, at cursor: LogCursor, limitBytes: Int,
-        _ answer: @escaping @Sendable (LogHistory.Batch?) -> Void
+        _ answer: @escaping @Sendable (LogHistory.Step) -> Void
     ) {
         historyThread.submit { state in
             guard case .active = state else { return }
             let files = self.member.withLock { $0?.history }
             do throws(StorageError) {
-                answer(try files?.read(range, at: cursor, limitBytes: limitBytes))
+                answer(try files?.read(range, at: cursor, limitBytes: limitBytes) ?? .finished(nil))
             } catch {
                 self.logger.error(
                     "cannot read the log for a learner; sending a snapshot instead",
                     metadata: ["error": "\(error)"])
-                answer(nil)
+                answer(.finished(nil))
             }
         }
     }

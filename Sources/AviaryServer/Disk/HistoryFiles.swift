@@ -10,22 +10,26 @@ struct LogCursor: Sendable {
     /// transactions are read from the log regardless of their size.
     var isStreaming = false
     var position: LogHistory.Position?
+    /// The read in progress, between two of its steps.
+    var scan: LogHistory.Scan?
 }
 
 /// Reads a learner's missing history from the log, concurrently with the threads that write it.
 struct HistoryFiles: Sendable {
     let logDirectory: String
 
-    /// Reads the next batch. The first read returns nil if the whole range exceeds `limitBytes`; a
-    /// snapshot is then sent instead.
+    /// Takes one step towards the next batch. There is no first batch if the whole range exceeds
+    /// `limitBytes`; a snapshot is then sent instead.
     func read(
         _ range: ClosedRange<Zxid>, at cursor: LogCursor, limitBytes: Int
-    ) throws(StorageError) -> LogHistory.Batch? {
-        try LogHistory.read(
-            from: range.lowerBound, through: range.upperBound,
-            batchBytes: QuorumSettings.defaultBatchByteLimit,
+    ) throws(StorageError) -> LogHistory.Step {
+        let files = try PosixFiles(reading: logDirectory)
+        if let scan = cursor.scan { return try scan.step(in: files) }
+        return try LogHistory.Scan(
+            range, batchBytes: QuorumSettings.defaultBatchByteLimit,
             limitBytes: cursor.isStreaming ? nil : limitBytes, resumingAt: cursor.position,
-            in: PosixFiles(reading: logDirectory))
+            in: files
+        ).step(in: files)
     }
 
     /// The maximum number of log bytes to send to a learner; above this, a snapshot of the tree is

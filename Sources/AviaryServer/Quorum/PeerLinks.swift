@@ -18,11 +18,11 @@ final class PeerLinks {
         case tree(TreeBox, Zxid, LinkID)
     }
 
-    /// Reads the log for a learner. The completion is called once, on any thread, with nil if the
-    /// log is unavailable.
+    /// Takes one step in reading the log for a learner. The completion is called once, on any
+    /// thread.
     typealias LogReading = (
         _ range: ClosedRange<Zxid>, _ cursor: LogCursor,
-        _ answer: @escaping @Sendable (LogHistory.Batch?) -> Void
+        _ answer: @escaping @Sendable (LogHistory.Step) -> Void
     ) -> Void
 
     private let own: ServerID
@@ -193,7 +193,7 @@ final class PeerLinks {
         case .sendToLearners: preconditionFailure("a broadcast is sent as a whole")
         case .sendSnapshot(let zxid, let snapshot, let link):
             learners.send(snapshot, zxid, to: link)
-        case .readLog(let first, let last, let link): readLog(from: first, through: last, for: link)
+        case .readLog(let first, let last, let link): read(first...last, for: link)
         case .awaitDrain(let link): learners.awaitDrain(of: link)
         case .disconnectLearner(let link): learners.disconnect(link)
         case .disconnectLearners: learners.disconnectAll()
@@ -254,18 +254,27 @@ final class PeerLinks {
         }
     }
 
-    private func readLog(from first: Zxid, through last: Zxid, for link: LinkID) {
+    private func read(_ range: ClosedRange<Zxid>, for link: LinkID) {
         guard let cursor = learners[link]?.logCursor else { return }
         let links = NIOLoopBound(self, eventLoop: loop)
-        readLog(first...last, cursor) { [loop] batch in
-            loop.execute { links.value.hasRead(batch, for: link) }
+        readLog(range, cursor) { [loop] step in
+            loop.execute { links.value.hasRead(step, of: range, for: link) }
         }
     }
 
-    private func hasRead(_ batch: LogHistory.Batch?, for link: LinkID) {
+    /// A read ends with its link, so that it does not delay the learner's next attempt.
+    private func hasRead(_ step: LogHistory.Step, of range: ClosedRange<Zxid>, for link: LinkID) {
         guard let learner = learners[link] else { return }
-        learner.logCursor.position = batch?.end
-        let log = batch?.entries.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
-        events.deliver([.quorum(.logRead(log, link))])
+        switch step {
+        case .unfinished(let scan):
+            learner.logCursor.scan = scan
+            read(range, for: link)
+            events.deliver([.quorum(.learnerProgressed(link))])
+        case .finished(let batch):
+            learner.logCursor.scan = nil
+            learner.logCursor.position = batch?.end
+            let log = batch?.entries.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
+            events.deliver([.quorum(.logRead(log, link))])
+        }
     }
 }

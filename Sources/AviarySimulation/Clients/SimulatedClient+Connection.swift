@@ -172,7 +172,7 @@ extension SimulatedClient: WireClient {
 
     private func greeted(_ response: ConnectResponse, _ simulator: Simulator) {
         guard response.session != .none else {
-            simulator.note("\(name) learns that its session \(session) is no more")
+            simulator.note("\(name) learns that its session \(session) has expired")
             simulator.statistics[.sessionsRefused] += 1
             // A read-only server cannot ask a leader about an unknown session, so it treats the
             // session as local and may refuse it.

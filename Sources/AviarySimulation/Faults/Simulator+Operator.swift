@@ -20,7 +20,7 @@ extension Simulator {
             if !checker.goTogether(server.member, voter), !isDamaged, !checker.hadRollback {
                 fail(
                     .historiesStayApart,
-                    "\(id) leads no more because of epoch \(epoch) of \(other), which has another"
+                    "\(id) stepped down because of epoch \(epoch) of \(other), which has another"
                         + " history")
             }
         case .conflict(let conflict):

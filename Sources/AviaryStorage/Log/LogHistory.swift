@@ -23,43 +23,33 @@ package enum LogHistory {
     /// A position from which the next read can resume without searching its file. Valid until the
     /// log is truncated or replaced.
     package struct Position: Sendable {
-        fileprivate let zxid: Zxid
-        fileprivate let file: String
-        fileprivate let offset: Int
+        let zxid: Zxid
+        let file: String
+        let offset: Int
     }
 
-    /// Reads from the last entry at or before `first` towards `last`, to synchronize a learner.
-    ///
-    /// Nothing after `last` is read, since it may be half written. Source:
-    /// LearnerHandler.syncFollower and queueCommittedProposals, ZooKeeper 3.9.5.
-    ///
-    /// - Precondition: `last` is durable.
-    /// - Parameters:
-    ///   - batchBytes: the batch ends as soon as its entries after `first` reach this total size.
-    ///   - limitBytes: the maximum size of all entries through `last`. If nil, entries after the
-    ///     batch are not checked.
-    /// - Returns: nil if the log does not reach back that far, if an entry is missing
-    ///   (ZOOKEEPER-2418), or if the entries exceed `limitBytes`.
+    /// The outcome of one step of a scan.
+    package enum Step: Sendable {
+        case unfinished(Scan)
+        /// Nil if the log does not reach back far enough, if an entry is missing (ZOOKEEPER-2418),
+        /// or if the entries exceed the scan's `limitBytes`.
+        case finished(Batch?)
+    }
+
+    /// Runs a `Scan` to its end.
     package static func read<Files: FileSystem & ~Copyable>(
         from first: Zxid, through last: Zxid, batchBytes: Int = .max, limitBytes: Int?,
         resumingAt position: Position? = nil, in files: borrowing Files
     ) throws(StorageError) -> Batch? {
-        precondition(first <= last, "a history goes forward")
-        let logs = try LogFile.settled(in: files)
-        guard let start = logs.lastIndex(where: { $0.zxid <= first }) else { return nil }
-        var run = Run(first: first, last: last, batchBytes: batchBytes, limitBytes: limitBytes)
-        for log in logs.dropFirst(start) where !run.isEnded {
-            do throws(StorageError) {
-                let resumes = position?.zxid == first && position?.file == log.name
-                try run.read(log, from: resumes ? position?.offset : nil, files)
-            } catch {
-                // The log may have been purged since it was listed.
-                let isGone = try !files.list().contains { $0.name == log.name }
-                if error.code == .failed && isGone { return nil }
-                throw error
+        var scan = try Scan(
+            first...last, batchBytes: batchBytes, limitBytes: limitBytes, resumingAt: position,
+            in: files)
+        while true {
+            switch try scan.step(in: files) {
+            case .unfinished(let rest): scan = rest
+            case .finished(let batch): return batch
             }
         }
-        return run.isEnded && !run.isBroken ? run.batch : nil
     }
 
     /// Whether the log has every transaction after `first` through `last`. O(size of the logs in
@@ -82,53 +72,6 @@ package enum LogHistory {
             }
         }
         return reached == last
-    }
-
-    private struct Run {
-        let first: Zxid
-        let last: Zxid
-        let batchBytes: Int
-        let limitBytes: Int?
-        var batch = Batch()
-        var reached: Zxid?
-        /// The size of the entry at or before `first`, and the total size of the entries after it.
-        var byteCounts = (first: 0, rest: 0)
-        var isBroken = false
-
-        var isEnded: Bool {
-            isBroken || reached == last || limitBytes == nil && byteCounts.rest >= batchBytes
-        }
-
-        mutating func read<Files: FileSystem & ~Copyable>(
-            _ log: LogFile, from offset: Int?, _ files: borrowing Files
-        ) throws(StorageError) {
-            var reader = LogReader(log, at: offset ?? LogFormat.headerByteCount)
-            _ = try reader.readAll(files) { entry, offset, reader in
-                take(Position(zxid: entry.header.zxid, file: log.name, offset: offset), reader)
-                return !isEnded
-            }
-        }
-
-        private mutating func take(_ position: Position, _ reader: LogReader) {
-            let zxid = position.zxid
-            if let reached, zxid <= reached { return }
-            guard zxid <= first || zxid <= last && reached.map(zxid.follows) == true else {
-                isBroken = true
-                return
-            }
-            reached = zxid
-            let entry = LoggedEntry(zxid: zxid, payload: reader.payload)
-            if zxid <= first {
-                batch.entries.removeAll(keepingCapacity: true)
-                byteCounts.first = entry.payload.readableBytes
-            }
-            if byteCounts.rest < batchBytes {
-                batch.entries.append(entry)
-                batch.end = position
-            }
-            if zxid > first { byteCounts.rest += entry.payload.readableBytes }
-            isBroken = zxid >= first && byteCounts.first + byteCounts.rest > limitBytes ?? .max
-        }
     }
 }
 

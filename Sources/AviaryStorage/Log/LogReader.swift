@@ -114,15 +114,46 @@ struct LogReader: Sendable {
     mutating func next<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files
     ) throws(StorageError) -> Next {
+        guard let frame = try verifiedFrame(files) else { return try judgeEnd(files) }
+        return .entry(try take(frame, files))
+    }
+
+    /// Reads the next entry, and returns its zxid; nil at the end of the file. Entries up to
+    /// `start` are verified only by their checksums, which is much faster than decoding them.
+    mutating func nextZxid<Files: FileSystem & ~Copyable>(
+        _ files: borrowing Files, decodingAfter start: Zxid
+    ) throws(StorageError) -> Zxid? {
+        guard let frame = try verifiedFrame(files) else {
+            guard case .unmarked(let entry) = try judgeEnd(files) else { return nil }
+            return entry.header.zxid
+        }
+        if frame.payload.count >= LogFormat.smallestPayloadByteCount {
+            let place = frame.payload.lowerBound + Self.zxidOffset
+            let zxid = Zxid(window.integer(at: place, as: Int64.self))
+            if zxid <= start {
+                (offset, payloadOffsets) = (frame.end, frame.payload)
+                return zxid
+            }
+        }
+        return try take(frame, files).header.zxid
+    }
+
+    /// In a payload, the zxid follows the session id and the cxid.
+    private static let zxidOffset = 12
+
+    /// Reads the next entry into the window and verifies its checksum; nil if it is incomplete.
+    private mutating func verifiedFrame<Files: FileSystem & ~Copyable>(
+        _ files: borrowing Files
+    ) throws(StorageError) -> Frame? {
         guard let frame = try frame(files),
             try window.fill(
                 files, from: offset, count: frame.end - offset),
             window.byte(at: frame.payload.upperBound) == LogFormat.terminator
-        else { return try judgeEnd(files) }
+        else { return nil }
         guard isIntact(frame) else {
             throw damage(files, "has an entry whose checksum does not match its bytes")
         }
-        return .entry(try take(frame, files))
+        return frame
     }
 
     /// Reads the next entry's prefix; nil if too few bytes remain, or the length field is still

@@ -26,8 +26,7 @@ extension Leader {
     ) {
         guard let index = index(of: link) else { return }
         if case .catchingUp(let progress) = message, handlers[index].hasHeartbeats {
-            if note(progress: progress, of: index, at: now, into: &effects), stage == .synchronizing
-            {
+            if note(progress: progress, of: index, at: now, into: &effects) {
                 prolongSynchronization(at: now)
             }
             return

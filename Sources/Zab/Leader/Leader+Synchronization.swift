@@ -24,6 +24,7 @@ extension Leader {
     /// Extends the synchronization timeouts of the leader and the waiting learners, because a
     /// learner that may be needed for the quorum is making progress.
     mutating func prolongSynchronization(at now: Instant) {
+        guard stage == .synchronizing else { return }
         establishment?.deadline = now.adding(milliseconds: settings.initTime)
         for index in handlers.indices
         where [.introduced, .synchronized].contains(handlers[index].phase) {

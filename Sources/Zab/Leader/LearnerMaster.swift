@@ -20,11 +20,17 @@ extension LearnerMaster {
         handlers.append(LearnerHandler(link: link, at: now, deadline: deadline))
     }
 
-    /// Extends the deadline of a learner that is reading its history. An Apache learner sends
-    /// nothing until it has received the whole history.
-    mutating func progressed(_ link: LinkID, at now: Instant) {
-        guard let index = index(of: link), handlers[index].isCatchingUp else { return }
-        handlers[index].deadline = now.adding(milliseconds: settings.initTime)
+    /// Extends the deadline of a learner whose history is being read or sent. The learner cannot
+    /// see the former, and an Apache learner does not report the latter.
+    ///
+    /// - Returns: false if the learner is in another phase, or has disconnected.
+    @discardableResult
+    mutating func progressed(_ link: LinkID, at now: Instant) -> Bool {
+        guard let index = index(of: link),
+            handlers[index].isCatchingUp || handlers[index].isReadingLog
+        else { return false }
+        noteReceived(index, at: now)
+        return true
     }
 
     /// Records catch-up progress. A learner does not time out as long as it makes progress.

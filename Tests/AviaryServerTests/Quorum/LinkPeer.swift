@@ -46,7 +46,7 @@ final class LinkPeer: Sendable {
         let started = loop.flatSubmit { [self, loop] in
             let links = PeerLinks(
                 own: id, members: [own], settings, tls: tls, on: loop, logger: logs.logger,
-                readLog: { _, _, answer in answer(batch) },
+                readLog: { _, _, answer in answer(.finished(batch)) },
                 deliver: { [weak self] batch in self?.take(batch, reaction) })
             self.links.value = links
             return links.start()
@@ -88,7 +88,7 @@ final class LinkPeer: Sendable {
         let started = loop.flatSubmit { [loop, logs] in
             PeerLinks(
                 own: caller, members: [own], .test, on: loop, logger: logs.logger,
-                readLog: { _, _, answer in answer(nil) }, deliver: { _ in }
+                readLog: { _, _, answer in answer(.finished(nil)) }, deliver: { _ in }
             ).start()
         }
         do {

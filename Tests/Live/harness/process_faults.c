@@ -1,7 +1,7 @@
 // Gives a process a slow disk and a wrong clock, for as long as a file says so. It is loaded by LD_PRELOAD;
-// the file is named by AVIARY_FAULTS and holds three numbers of 64 bits: by how many seconds the wall clock is
-// wrong, how many milliseconds a sync takes longer (-1: writes and syncs hang), and on which device (0: all).
-// Monotonic clocks stay right.
+// the file is named by AVIARY_FAULTS and holds four numbers of 64 bits: by how many seconds the wall clock is
+// wrong, how many milliseconds a sync takes longer (-1: writes and syncs hang), on which device (0: all), and how
+// many milliseconds a read takes longer on any device. Monotonic clocks stay right.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -19,6 +19,7 @@ struct faults {
     volatile int64_t clock_seconds;
     volatile int64_t sync_milliseconds;
     volatile uint64_t device;
+    volatile int64_t read_milliseconds;
 };
 
 static const struct faults none;
@@ -82,13 +83,22 @@ int sem_timedwait(sem_t *restrict semaphore, const struct timespec *restrict end
     return next(semaphore, &right);
 }
 
+static void sleep_for(int64_t milliseconds) {
+    struct timespec rest = {milliseconds / 1000, milliseconds % 1000 * 1000000};
+    while (milliseconds > 0 && nanosleep(&rest, &rest) != 0) {}
+}
+
 static void wait_for_disk(int file) {
     struct stat status;
     if (faults->device && (fstat(file, &status) != 0 || status.st_dev != faults->device)) return;
     while (faults->sync_milliseconds < 0) usleep(10000);
-    int64_t milliseconds = faults->sync_milliseconds;
-    struct timespec rest = {milliseconds / 1000, milliseconds % 1000 * 1000000};
-    while (milliseconds > 0 && nanosleep(&rest, &rest) != 0) {}
+    sleep_for(faults->sync_milliseconds);
+}
+
+ssize_t pread(int file, void *bytes, size_t count, off_t offset) {
+    NEXT(pread);
+    sleep_for(faults->read_milliseconds);
+    return next(file, bytes, count, offset);
 }
 
 ssize_t pwrite(int file, const void *bytes, size_t count, off_t offset) {

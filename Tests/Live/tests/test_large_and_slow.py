@@ -37,6 +37,30 @@ class LargeAndSlow(SecuredCase):
         leader.kill()
         self.assertLessEqual(self.new_leader(other, behind).write(), self.serving(behind)[0].nodes())
 
+    def deploy_with_slow_log_reads(self):
+        """The last member is down, and the others need twice initLimit to find its position in their logs."""
+        leader, other, behind = self.deploy("initLimit=2")
+        loads.overwrite(behind, 80)
+        behind.kill()
+        # More than the history in memory.
+        loads.write_small(other, 700)
+        for host in (leader, other):
+            host.disk.become(read_milliseconds=100)
+        return leader, other, behind
+
+    def test_a_follower_rejoins_although_the_leader_reads_its_log_slowly(self):
+        leader, _, behind = self.deploy_with_slow_log_reads()
+        written = leader.write()
+        self.start(behind)
+        self.assertEqual(written, behind.nodes())
+
+    def test_a_quorum_forms_although_the_new_leader_reads_its_log_slowly(self):
+        leader, _, behind = self.deploy_with_slow_log_reads()
+        written = leader.write()
+        leader.kill()
+        self.start(behind)
+        self.assertEqual(written, behind.nodes())
+
     def test_a_member_joins_although_much_is_written_during_its_snapshot(self):
         leader, _, joiner = self.deploy()
         loads.fill(leader, 20)

@@ -1,0 +1,116 @@
+package import AviaryWire
+import NIOCore
+
+extension LogHistory {
+    /// Reads one batch for a learner, from the last entry at or before the start of a range.
+    ///
+    /// Finding that entry and checking the range can mean reading gigabytes. A scan therefore runs
+    /// in bounded steps, between which its caller can report progress, serve other learners or
+    /// abandon it. Nothing after the range is read, since it may be half written.
+    ///
+    /// Source: LearnerHandler.syncFollower and queueCommittedProposals, ZooKeeper 3.9.5.
+    package struct Scan: Sendable {
+        private let first: Zxid
+        private let last: Zxid
+        private let batchBytes: Int
+        private let limitBytes: Int?
+        /// The log being read, and those after it.
+        private var logs: ArraySlice<LogFile>
+        /// Nil until the current log's header has been checked.
+        private var reader: LogReader?
+        private var batch = Batch()
+        private var reached: Zxid?
+        /// The size of the entry at or before `first`, and the total size of the entries after it.
+        private var byteCounts = (first: 0, rest: 0)
+        /// The size of the entries that the current step has read, but left out of the batch.
+        private var skippedBytes = 0
+        private var isBroken = false
+
+        /// - Precondition: the end of the range is durable.
+        /// - Parameters:
+        ///   - batchBytes: the batch ends as soon as the entries after its first reach this size.
+        ///   - limitBytes: the maximum size of all entries in the range. If nil, entries after the
+        ///     batch are not checked.
+        package init<Files: FileSystem & ~Copyable>(
+            _ range: ClosedRange<Zxid>, batchBytes: Int, limitBytes: Int?,
+            resumingAt position: Position?, in files: borrowing Files
+        ) throws(StorageError) {
+            precondition(batchBytes > 0, "each step makes progress")
+            first = range.lowerBound
+            last = range.upperBound
+            self.batchBytes = batchBytes
+            self.limitBytes = limitBytes
+            let all = try LogFile.settled(in: files)
+            logs = all.dropFirst(all.lastIndex { $0.zxid <= range.lowerBound } ?? all.count)
+            if let position, position.zxid == first, let log = logs.first, log.name == position.file
+            {
+                reader = LogReader(log, at: position.offset)
+            }
+        }
+
+        /// Reads at most the batch, and about `batchBytes` of other entries.
+        package func step<Files: FileSystem & ~Copyable>(
+            in files: borrowing Files
+        ) throws(StorageError) -> Step {
+            var scan = self
+            scan.skippedBytes = 0
+            while !scan.isFinished {
+                guard let log = scan.logs.first else { return .finished(nil) }
+                guard scan.skippedBytes < batchBytes else { return .unfinished(scan) }
+                do throws(StorageError) {
+                    try scan.readEntry(of: log, files)
+                } catch {
+                    // The log may have been purged since it was listed.
+                    let isGone = try !files.list().contains { $0.name == log.name }
+                    if error.code == .failed && isGone { return .finished(nil) }
+                    throw error
+                }
+            }
+            return .finished(scan.isBroken ? nil : scan.batch)
+        }
+
+        private var isFinished: Bool {
+            isBroken || reached == last || limitBytes == nil && byteCounts.rest >= batchBytes
+        }
+
+        /// Reads the next entry, or moves on to the next log.
+        private mutating func readEntry<Files: FileSystem & ~Copyable>(
+            of log: LogFile, _ files: borrowing Files
+        ) throws(StorageError) {
+            let isOpen = self.reader != nil
+            var reader = self.reader.take() ?? LogReader(log)
+            if !isOpen, try !reader.checkHeader(files) { return logs.removeFirst(1) }
+            let offset = reader.offset
+            guard let zxid = try reader.nextZxid(files, decodingAfter: first) else {
+                return logs.removeFirst(1)
+            }
+            take(reader.payload, at: Position(zxid: zxid, file: log.name, offset: offset))
+            self.reader = reader
+        }
+
+        private mutating func take(_ payload: ByteBuffer, at position: Position) {
+            let zxid = position.zxid
+            if let reached, zxid <= reached {
+                skippedBytes += payload.readableBytes
+                return
+            }
+            guard zxid <= first || zxid <= last && reached.map(zxid.follows) == true else {
+                isBroken = true
+                return
+            }
+            reached = zxid
+            if zxid <= first {
+                batch.entries.removeAll(keepingCapacity: true)
+                skippedBytes += exchange(&byteCounts.first, with: payload.readableBytes)
+            }
+            if byteCounts.rest < batchBytes {
+                batch.entries.append(LoggedEntry(zxid: zxid, payload: payload))
+                batch.end = position
+            } else {
+                skippedBytes += payload.readableBytes
+            }
+            if zxid > first { byteCounts.rest += payload.readableBytes }
+            isBroken = zxid >= first && byteCounts.first + byteCounts.rest > limitBytes ?? .max
+        }
+    }
+}
