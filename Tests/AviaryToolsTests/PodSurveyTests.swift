@@ -85,6 +85,12 @@ struct PodSurveyTests {
         #expect(survey.obstacle(toStopping: Self.id(2)) == nil)
     }
 
+    @Test(arguments: [("stt", [1, 3, 3]), ("ssst---", [3, 7, 7, 7, 7, 7, 7])])
+    func `force does not release a voter that is scaled away`(pods: String, lists: [Int]) throws {
+        let survey = try Self.survey(pods, lists: lists) { $1.isForced = $0 == 0 }
+        #expect(survey.obstacle(toStopping: Self.id(lists[0])) == .unlisted)
+    }
+
     @Test func `no stop without a limit takes the quorum of five voters`() throws {
         let states = (0..<5).reduce([""]) { all, _ in all.flatMap { a in "stlx".map { a + [$0] } } }
         for pods in states {

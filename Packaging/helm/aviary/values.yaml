@@ -31,8 +31,8 @@ image:
 replicaCount: 3
 
 rollout:
-  # Accepts an outage: no upgrade is refused for the quorum's sake, and no pod waits before it stops. Set it for one
-  # upgrade only.
+  # Accepts an outage: no upgrade is refused for the quorum's sake, and no pod waits before it restarts. Set it for
+  # one upgrade only.
   force: false
   # Lets a pod that the ensemble needs delete broken pods with an outdated template, so that they are replaced first.
   # Adds a Role for this release's pods, and gives them an API token.

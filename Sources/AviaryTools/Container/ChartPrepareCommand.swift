@@ -107,6 +107,13 @@ struct ChartPrepareCommand: AsyncParsableCommand {
                 throw EnsembleRefusal(
                     reason: "the pods that stay have no quorum; repair \(pods.names(absent)) first")
             }
+            let wasForced = survey.voters.contains(where: survey.isForced)
+            guard !wasForced || survey.isQuorum(survey.servingVoters.filter(kept.contains)) else {
+                throw EnsembleRefusal(
+                    reason:
+                        "rollout.force is still set from an earlier upgrade, so pods would stop "
+                        + "before their votes are removed; first upgrade with rollout.force=false")
+            }
         }
     }
 }

@@ -1,6 +1,7 @@
 """Changes of the Helm chart's voters and of their passwords, with and without hooks, under a client that writes."""
 
 import json
+import time
 
 import harness
 from harness import chart_variants as variants
@@ -111,6 +112,22 @@ class ThreePods(Voters, Passwords, variants.Plain):
         self.install()
         self.upgrade(replicaCount=1, rollout={"force": True})
         self.assert_converges(1)
+
+    def test_force_from_an_earlier_upgrade_is_unset_before_shrinking(self):
+        self.install(rollout={"force": True})
+        self.assertIn("first upgrade with rollout.force=false",
+                      self.refusal(replicaCount=1, hooks={"timeoutSeconds": 1}))
+        self.upgrade(rollout={"force": False})
+        self.upgrade(replicaCount=1, rollout={"force": True})
+        self.assert_converges(1)
+
+    def test_forced_pods_that_are_scaled_away_wait_for_their_votes_to_go(self):
+        self.install(replicaCount=7)
+        # Pod 0 reports rollout.force long before enough pods have the list to change the voters.
+        for ordinal in range(1, 7):
+            self.pod(ordinal).next_refresh = time.monotonic() + 20
+        self.apply(replicaCount=3, rollout={"force": True})
+        self.assert_converges(3)
 
     def test_the_earlier_chart_shrinks_while_it_is_replaced(self):
         self.upgrade("--wait", chart=RELEASED_CHART, replicaCount=5)
