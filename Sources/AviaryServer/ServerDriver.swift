@@ -469,10 +469,11 @@ final class ServerDriver: Sendable {
     // MARK: The timer
 
     private func scheduleTimer(_ due: Int64) {
-        // Wait at least 1 ms. NIO runs all due tasks before it polls, so a series of overdue timers
-        // would starve the sockets.
+        // The core runs its sweeps in slices on this timer. Clients get at least 1 ms between two.
         let delay = max(1, due - Clock.now.monotonicMilliseconds)
-        loops[0].scheduleTask(in: .milliseconds(delay)) { self.timerFired(due) }
+        loops[0].scheduleTask(in: .milliseconds(delay)) {
+            self.loops[0].yield { self.timerFired(due) }
+        }
     }
 
     /// Source: JvmPauseMonitor, ZooKeeper 3.9.5.

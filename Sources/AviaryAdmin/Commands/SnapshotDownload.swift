@@ -1,3 +1,4 @@
+import AviaryServer
 import AviaryStorage
 import NIOCore
 import NIOHTTP1
@@ -26,12 +27,6 @@ final class SnapshotDownload {
                 channel.close(promise: nil)
             }
         }
-        written.assumeIsolated().whenSuccess {
-            // Yield to other connections. An immediate task would run before their sockets are
-            // polled.
-            self.channel.eventLoop.assumeIsolated().scheduleTask(in: .microseconds(20)) {
-                self.sendNext()
-            }
-        }
+        written.assumeIsolated().whenSuccess { self.channel.eventLoop.yield(then: self.sendNext) }
     }
 }

@@ -190,11 +190,7 @@ final class AdminHandler: ChannelDuplexHandler {
             request?.body = []
             let fits = limits.reserve(response.body.utf8.count, for: self)
             write(fits ? response : .busy).assumeIsolated().whenSuccess { [self] in
-                // Yield to other connections. An immediate task would run before their sockets are
-                // read.
-                channel.eventLoop.assumeIsolated().scheduleTask(in: .microseconds(20)) {
-                    self.finish()
-                }
+                channel.eventLoop.yield { self.finish() }
             }
         case .events(let subscribe):
             if beginStream(response, byteCount: nil) { subscribe(channel) }

@@ -77,8 +77,7 @@ final class SnapshotSender {
         channel.writeAndFlush(piece).assumeIsolated().whenComplete { result in
             stall.cancel()
             guard hasMore, case .success = result else { return self.channel.close(promise: nil) }
-            // Delay the next chunk, so that the event loop polls its other sockets first.
-            loop.scheduleTask(in: .microseconds(20)) { self.sendNext() }
+            self.channel.eventLoop.yield(then: self.sendNext)
         }
     }
 }

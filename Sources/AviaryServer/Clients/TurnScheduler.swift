@@ -14,9 +14,6 @@ final class TurnScheduler {
     private static let sliceWork = 5000
     /// The fixed cost of a turn's system calls.
     private static let workPerTurn = 60
-    /// The delay between slices. Without one, NIO would run the next slice before polling the
-    /// sockets.
-    private static let pause = TimeAmount.microseconds(20)
 
     /// The account of a new connection. Its handshake gets a high cost estimate, so that a
     /// reconnect storm queues behind quiet clients.
@@ -46,12 +43,7 @@ final class TurnScheduler {
         if queue.isEmpty {
             isSliceDue = false
         } else {
-            // NIO polls the sockets only when no task is due. Start the pause after the tasks that
-            // this slice has queued. Otherwise the pause could elapse while those tasks run, and
-            // the next slice would start without a poll.
-            loop.assumeIsolated().execute {
-                loop.assumeIsolated().scheduleTask(in: Self.pause) { self.runSlice(on: loop) }
-            }
+            loop.yield { self.runSlice(on: loop) }
         }
     }
 }

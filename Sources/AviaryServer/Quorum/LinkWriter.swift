@@ -173,9 +173,7 @@ final class LinkWriter {
     /// Yields to the event loop's other connections between two chunks.
     private func writeQueuedLater() {
         isGoingOn = true
-        // A task without a delay would run before the loop polls its sockets.
-        let soon = TimeAmount.microseconds(20)
-        channel.eventLoop.assumeIsolated().scheduleTask(in: soon) { [weak self] in
+        channel.eventLoop.yield { [weak self] in
             self?.isGoingOn = false
             self?.writeQueued()
         }
