@@ -23,6 +23,18 @@ struct PosixFilesTests {
         _ = try DirectoryLock(files)
     }
 
+    /// A second close could hit a descriptor that another thread has just opened.
+    @Test func `a refused lock closes its descriptor only once`() throws {
+        let directory = try TemporaryDirectory()
+        let files = try directory.files()
+        let first = try DirectoryLock(files)
+        errno = 0
+        _ = try? DirectoryLock(files)
+        let lastFailure = errno
+        #expect(lastFailure != EBADF)
+        _ = consume first
+    }
+
     @Test func `a lock ends with its owner, though programs are being started`() async throws {
         let directory = try TemporaryDirectory()
         let files = try directory.files()

@@ -10,7 +10,7 @@ package struct DirectoryLock: ~Copyable, Sendable {
     ///   - waits: block while another process has the lock, instead of failing.
     package init(_ files: borrowing PosixFiles, waits: Bool = false) throws(StorageError) {
         let directory = files.directory
-        descriptor = unsafe open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        let descriptor = unsafe open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         if descriptor < 0 {
             throw StorageError(
                 errno, "cannot open \(directory)", "check the disk and the file permissions")
@@ -26,6 +26,8 @@ package struct DirectoryLock: ~Copyable, Sendable {
                 .inUse,
                 "another server uses \(directory); stop it, or give this one its own dataDir")
         }
+        // Assign last: once `self` is initialized, a throw also runs `deinit`.
+        self.descriptor = descriptor
     }
 
     deinit {
