@@ -196,7 +196,12 @@ class ChartCase(unittest.TestCase):
             container.kill()
 
     def wait_for_log(self, ordinal: int, text: str) -> None:
-        wait(lambda: text in self.pod(ordinal).log.read_text(), f'"{text}" in the log of pod {ordinal}')
+        """Ignores a pod that has ended: until its successor starts, it is the latest of its name."""
+        def is_logged() -> bool:
+            pod = self.pod(ordinal)
+            return pod.thread.is_alive() and text in pod.log.read_text()
+
+        wait(is_logged, f'"{text}" in the log of pod {ordinal}')
 
     def is_rolled_out(self) -> bool:
         """Whether exactly the StatefulSet's pods exist, and all have its template and serve."""
