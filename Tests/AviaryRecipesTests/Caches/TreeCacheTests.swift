@@ -3,6 +3,7 @@ import AviaryRecipes
 import AviaryTesting
 import Testing
 
+@Suite(.timeLimit(.minutes(5)))
 struct TreeCacheTests {
     @Test func `a cache begins with all there is and follows each change`() async throws {
         try await withSessions { _, one, other in

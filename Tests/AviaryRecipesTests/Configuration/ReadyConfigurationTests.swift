@@ -3,6 +3,7 @@ import AviaryRecipes
 import AviaryTesting
 import Testing
 
+@Suite(.timeLimit(.minutes(5)))
 struct ReadyConfigurationTests {
     /// Large enough for many transactions; every entry says which configuration it is of.
     private static func entries(_ number: Int, count: Int = 60) -> [String: [UInt8]] {

@@ -3,6 +3,7 @@ import AviaryRecipes
 import AviaryTesting
 import Testing
 
+@Suite(.timeLimit(.minutes(5)))
 struct RendezvousTests {
     enum Part: CaseIterable { case client, master, worker }
 

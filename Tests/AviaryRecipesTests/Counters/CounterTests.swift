@@ -3,6 +3,7 @@ import AviaryRecipes
 import AviaryTesting
 import Testing
 
+@Suite(.timeLimit(.minutes(5)))
 struct CounterTests {
     @Test func `nobody's addition is lost, and each sum is given once`() async throws {
         try await withSessions { _, one, other in

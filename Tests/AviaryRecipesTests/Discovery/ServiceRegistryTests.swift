@@ -3,6 +3,7 @@ import AviaryRecipes
 import AviaryTesting
 import Testing
 
+@Suite(.timeLimit(.minutes(5)))
 struct ServiceRegistryTests {
     @Test func `an instance's text is Curator's, byte for byte`() throws {
         var instance = ServiceInstance(

@@ -3,6 +3,7 @@ import AviaryRecipes
 import AviaryTesting
 import Testing
 
+@Suite(.timeLimit(.minutes(5)))
 struct MemberGroupTests {
     @Test func `members are seen from joining to leaving, in their order`() async throws {
         try await withSessions { _, one, other in

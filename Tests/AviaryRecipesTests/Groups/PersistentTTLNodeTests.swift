@@ -3,6 +3,7 @@ import AviaryRecipes
 import AviaryTesting
 import Testing
 
+@Suite(.timeLimit(.minutes(5)))
 struct PersistentTTLNodeTests {
     @Test func `a node outlives its owner by its time to live, and not longer`() async throws {
         try await withSessions { _, one, other in

@@ -3,6 +3,7 @@ import AviaryRecipes
 import AviaryTesting
 import Testing
 
+@Suite(.timeLimit(.minutes(5)))
 struct DistributedQueueTests {
     @Test func `each item is taken once, in its order`() async throws {
         try await withSessions { _, one, other in

@@ -3,6 +3,7 @@ import AviaryRecipes
 import AviaryTesting
 import Testing
 
+@Suite(.timeLimit(.minutes(5)))
 struct BlockLeasesTests {
     @Test func `new blocks go first, then the one that is free the longest`() async throws {
         try await withSessions { server, one, other in

@@ -4,6 +4,7 @@ import AviaryTesting
 import Synchronization
 import Testing
 
+@Suite(.timeLimit(.minutes(5)))
 struct ExclusiveClaimTests {
     private final class Owners: Sendable {
         let now = Atomic(0)

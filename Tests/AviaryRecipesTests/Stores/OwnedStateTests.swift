@@ -3,6 +3,7 @@ import AviaryRecipes
 import AviaryTesting
 import Testing
 
+@Suite(.timeLimit(.minutes(5)))
 struct OwnedStateTests {
     private let manager = StateKey("manager", .first)
     private let active = StateKey("active", .last)

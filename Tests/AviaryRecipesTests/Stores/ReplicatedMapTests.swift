@@ -3,6 +3,7 @@ import AviaryRecipes
 import AviaryTesting
 import Testing
 
+@Suite(.timeLimit(.minutes(5)))
 struct ReplicatedMapTests {
     private typealias Table = ReplicatedMap<String, String>
 

@@ -33,6 +33,7 @@ struct WeightedPlacementTests {
     }
 }
 
+@Suite(.timeLimit(.minutes(5)))
 struct SmallStoresTests {
     @Test func `a status is written when it changes`() async throws {
         try await withSession { _, zk in
