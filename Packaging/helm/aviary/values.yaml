@@ -31,7 +31,7 @@ image:
 replicaCount: 3
 
 rollout:
-  # Accepts an outage: no upgrade is refused for the quorum's sake, and no pod waits before it restarts. Set it for
+  # Accepts an outage: no restart is refused for the quorum's sake, and no pod waits before it restarts. Set it for
   # one upgrade only.
   force: false
   # Lets a pod that the ensemble needs delete broken pods with an outdated template, so that they are replaced first.
