@@ -130,8 +130,12 @@ class Expiry(unittest.TestCase):
         leader = self.ensemble.leader()
         clients = [self.client(member, KEPT_MILLISECONDS) for member in self.ensemble.members if member is not leader]
         for client in clients:
+            # Autotuning would grow the buffer to several replies, which may be all that the server has sent so far.
+            client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 64 << 10)
             client.socket.sendall(b"".join(client.encode(*each) for each in BACKLOGS["replies"] * 2))
             self.assertEqual(rawclient.OK, client.receive().error)
+            # The second reply has begun to arrive and does not fit, so the server has a backlog.
+            self.assertTrue(client.socket.recv(1, socket.MSG_PEEK))
         leader.kill()
         for client in clients:
             harness.wait_until(lambda client=client: client.socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR),
