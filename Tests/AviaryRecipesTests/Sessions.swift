@@ -43,7 +43,12 @@ func withTask<Value: Sendable>(
 ) async throws {
     let task = Task { try await operation() }
     do {
-        try await body(task)
+        // A time limit cancels the test, and `task.value` alone would ignore that.
+        try await withTaskCancellationHandler {
+            try await body(task)
+        } onCancel: {
+            task.cancel()
+        }
     } catch {
         task.cancel()
         _ = await task.result
