@@ -108,6 +108,7 @@ struct BarrierTests {
         try await withSessions { server, one, other in
             let (isIn, enter) = AsyncStream<Void>.makeStream()
             try await withTask {
+                defer { enter.finish() }
                 try await DoubleBarrier(other, at: "/double", count: 2).run {
                     enter.finish()
                     try await untilCancelled()

@@ -54,6 +54,7 @@ struct MemberGroupTests {
         try await withSessions { server, one, other in
             let (ready, isReady) = AsyncStream<Void>.makeStream()
             try await withTask {
+                defer { isReady.finish() }
                 try await MemberGroup(one, at: "/g").withMembership("a") { _ in
                     isReady.finish()
                     try await untilCancelled()

@@ -104,6 +104,7 @@ struct DistributedQueueTests {
             }
             let (begun, begin) = AsyncStream<Void>.makeStream()
             try await withTask {
+                defer { begin.finish() }
                 try await theirs.withNext(takenAt: "/taken") { _ in
                     begin.finish()
                     try await untilCancelled()

@@ -89,11 +89,14 @@ struct SmallStoresTests {
             let servers = ensemble.connectString
             try await ZooKeeper.withSession(servers, configuration: configuration) { zk in
                 try await zk.waitUntilConnected()
+                let (started, start) = AsyncStream<Void>.makeStream()
                 try await withTask {
                     try await SessionGuard(zk, grace: .seconds(60)).run {
+                        start.finish()
                         try await untilCancelled()
                     }
                 } _: { task in
+                    for await _ in started {}
                     for member in ensemble.members.dropFirst() { try await member.restart() }
                     await #expect(throws: SessionGuard.Loss.self) { try await task.value }
                 }
