@@ -61,15 +61,18 @@ class MixedRun:
             self.ensemble.start()
             for writer in self.writers:
                 writer.start()
+            before = self.joins_and_crashes()
             for _ in range(kills):
                 show()
                 self.kill_the_leader()
+                after = self.joins_and_crashes()
+                self.count_rejoins(joins=after[0] - before[0], crashes=after[1] - before[1])
+                before = after
             self.compare()
         except (harness.TooLong, harness.StartRefused, AssertionError, OSError) as error:
             self.faults.append(f'{type(error).__name__}: {error}')
 
     def kill_the_leader(self):
-        joins, crashes = self.joins(), self.crashes()
         with busy_machine():
             self.write_some()
             leader = self.ensemble.wait_for_leader()
@@ -81,9 +84,11 @@ class MixedRun:
             self.gaps[-1] = first - killed
         leader.spawn()
         self.wait_until_all_follow()
-        # Every member but the new leader connects once.
-        rejoins = self.joins() - joins - (len(self.kinds) - 1)
-        crashed = min(rejoins, self.crashes() - crashes)
+
+    def count_rejoins(self, joins: int, crashes: int) -> None:
+        # In a failover, every member but the new leader connects once.
+        rejoins = joins - (len(self.kinds) - 1)
+        crashed = min(rejoins, crashes)
         self.crashed += crashed
         self.rejoined += rejoins - crashed
 
@@ -102,14 +107,14 @@ class MixedRun:
             return leader and f'zk_synced_followers\t{len(self.kinds) - 1}' in leader.try_words('mntr')
         harness.wait_until(all_follow, LONGEST_RESTART_SECONDS, 'that all other members follow the leader')
 
-    def joins(self):
-        return sum(len(JOINED.findall(member.log_text())) for member in self.ensemble.members)
-
-    def crashes(self):
-        """Counts only those under an Apache leader, because Aviary must not provoke the crash."""
+    def joins_and_crashes(self) -> tuple[int, int]:
+        """Counts only crashes under an Apache leader, because Aviary must not provoke the crash."""
         members = self.ensemble.members
         ports = {self.ensemble.quorum_ports[one.identity] for one in members if one.kind != ensembles.AVIARY}
-        return sum(int(port) in ports for one in members for port in REJOINED_AFTER_CRASH.findall(one.log_text()))
+        # Both counts come from one read, because a follower may be rejoining right now.
+        logs = [one.log_text() for one in members]
+        return (sum(len(JOINED.findall(log)) for log in logs),
+                sum(int(port) in ports for log in logs for port in REJOINED_AFTER_CRASH.findall(log)))
 
     def compare(self):
         """Compares the trees, and counts acknowledged writes that some member doesn't have."""
