@@ -47,6 +47,15 @@ class Rejoins(unittest.TestCase):
     def test_a_crash_under_an_aviary_leader_is_a_rejoin(self):
         self.assertEqual({(1, 0)}, self.counts(AVIARY, CRASH + JOIN))
 
+    def test_a_rejoin_fails_every_ensemble_but_a_control(self):
+        for kind, passes in ((AVIARY, False), (APACHE, True)):
+            with mock.patch('harness.ensembles.Ensemble'), mock.patch('campaigns.mixed.run.WRITERS', 0):
+                run = MixedRun((APACHE, kind, APACHE), has_reconfig=False)
+            run.count_rejoins(joins=3, crashes=0)
+            self.assertEqual((1, passes), (run.rejoined, run.is_well))
+            run.lost = 1
+            self.assertFalse(run.is_well)
+
 
 if __name__ == '__main__':
     harness.main()

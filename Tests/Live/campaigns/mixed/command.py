@@ -18,7 +18,8 @@ jars in the directory named by ZOOKEEPER_JARS, such as `lib` of a binary release
 compositions are skipped.
 
 The exit status is 1 if there were rejoins, lost writes, different trees or no new leader. The directory with
-the members' data and logs is kept then.
+the members' data and logs is kept then. Rejoins in a control are only printed: no Aviary takes part, and a
+new leader of Apache ZooKeeper 3.8.0 sometimes times out while it waits for a quorum.
 
 examples:
   ZOOKEEPER_JARS=~/apache-zookeeper-3.9.5-bin/lib Scripts/mixed

@@ -134,7 +134,7 @@ class MixedRun:
 
     @property
     def is_well(self):
-        return not (self.faults or self.lost or self.rejoined)
+        return not (self.faults or self.lost or (self.rejoined and ensembles.AVIARY in self.kinds))
 
     def row(self):
         median, longest = (statistics.median(self.gaps), max(self.gaps)) if self.gaps else (math.nan, math.nan)
