@@ -44,6 +44,17 @@ struct FlowStoreTests {
     }
 
     @Test(.needsRedis)
+    func `an entry in the format of release 0.4.0 is read`() async throws {
+        try await redis.run { _ in
+            let entry = "10.0.0.2 10.0.0.2:5000 10.0.0.100:80 10.0.0.3 10.0.0.2:5000 10.0.0.3:80"
+            try await RedisConnection(to: redis.url())
+                .send([["ZADD", "midonet:flow-state:10.0.0.3", "9000000000000", entry]])
+            let store = RedisFlowStore(try redis.url())
+            #expect(try await store.connections(of: "10.0.0.3") == [connection()])
+        }
+    }
+
+    @Test(.needsRedis)
     func `a wrong password and a full store are errors`() async throws {
         try await redis.run(password: "p@ss") { _ in
             func failure(_ login: String) async throws -> String? {

@@ -14,7 +14,7 @@ import tempfile
 import unittest
 
 import harness
-from harness import control_plane, ensembles, rawclient, releases
+from harness import certificates, control_plane, ensembles, rawclient, releases
 from harness.marks import only_aviary
 from harness.private_network import private_network
 from harness.releases import aviary, served_tree, start
@@ -30,6 +30,9 @@ class ReleasedEnsemble(unittest.TestCase):
 
     def test_every_member_of_0_3_0_joins_and_serves_the_stored_tree(self):
         self.assert_serves_the_stored_tree(RELEASES / "0-3-0")
+
+    def test_every_member_of_0_4_0_joins_and_serves_the_stored_tree(self):
+        self.assert_serves_the_stored_tree(RELEASES / "0-4-0")
 
     def assert_serves_the_stored_tree(self, release):
         ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
@@ -200,6 +203,32 @@ class Recordings(unittest.TestCase):
         orders = self.folder / "orders"
         aviary("certificates", "renew", orders, "--all")
         aviary("certificates", "revoke", orders, "app", "--replaced")
+        self.assertEqual(["app"], self.admitted(orders))
+
+
+class RecordingsOf040(Recordings):
+    release = RELEASES / "0-4-0"
+
+    def test_a_member_whose_data_was_set_aside_votes_only_after_it_has_recovered(self):
+        self.copy("set-aside")
+        emptied, second, third = self.members(1, 2, 3)
+        for member in (emptied, second):
+            member.spawn()
+        harness.wait_until(lambda: "waiting for server 3" in second.try_words("wait"), ensembles.LONGEST_WAIT_SECONDS)
+        start(third)
+        self.assert_serve(self.tree(), emptied, second, third)
+
+    def test_a_recorded_revocation_overrules_an_outdated_list(self):
+        self.copy("init")
+        orders = self.folder / "orders"
+        outdated = certificates.Folder()
+        self.addCleanup(shutil.rmtree, outdated.path)
+        shutil.copy(orders / "authority/clients-ca.pem", outdated / "ca.crt")
+        shutil.copy(orders / "authority/clients-ca-key.pem", outdated / "ca.key")
+        setting = f"ssl.crlFile={outdated / outdated.revoke('ca')}"
+        for file in orders.glob("*/zoo.cfg"):
+            file.write_text(re.sub(r"(?m)^ssl\.crlFile=.*", setting, file.read_text()))
+            shutil.copy(self.release / "revocations/revoked-clients", file.parent / "data")
         self.assertEqual(["app"], self.admitted(orders))
 
 
