@@ -32,6 +32,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private var id: ConnectionID?
     /// The name in the client's verified certificate.
     private var certificate: ByteString?
+    /// Nil unless the connection uses TLS.
+    private var records: FrameSplitter?
     private var context: ChannelHandlerContext?
     /// Received bytes that the core has not consumed yet.
     private var pending = ByteBuffer()
@@ -105,6 +107,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         switch result {
         case .success(let peer):
             certificate = peer.map { ByteString($0.name) }
+            records = FrameSplitter()
             driver.secured(id, certificate: certificate)
         case .failure(let failure):
             let remote = RemoteAddress(context.channel.remoteAddress)
@@ -268,7 +271,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         readsAhead = outbox.readsAhead
         guard next == .close else { return write(outbox.bytes) }
         if outbox.discardsBacklog, hasBacklog(with: outbox.bytes) { return reset() }
-        close(after: outbox.bytes)
+        write(outbox.bytes)
+        close()
     }
 
     /// Whether so many bytes are undelivered that the client would keep receiving replies for a
@@ -284,8 +288,13 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private func write(_ bytes: ByteBuffer) {
         guard bytes.readableBytes > 0, let context, !isClosing else { return }
         progress.wrote(bytes)
-        context.write(wrapOutboundOut(bytes), promise: nil)
         needsFlush = true
+        if records == nil { return context.write(wrapOutboundOut(bytes), promise: nil) }
+        // NIOSSL encrypts each write separately, and sends all records together at the flush.
+        var rest = bytes
+        while let part = records?.next(from: &rest) {
+            context.write(wrapOutboundOut(part), promise: nil)
+        }
     }
 
     private func flush() {
