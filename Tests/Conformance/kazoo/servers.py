@@ -6,7 +6,6 @@ clients do. kazoo's harness and tests call what has no underscore here; the name
 """
 import os
 import pathlib
-import subprocess
 import sys
 import tempfile
 
@@ -20,38 +19,10 @@ SASL_PROVIDER = 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider'
 IS_MEMBER = 'KAZOO_ENSEMBLE'
 
 
-class Certificates:
-    """An authority of this run, a server's certificate and a client's, as PEM files."""
-
-    def __init__(self):
-        self.directory = pathlib.Path(tempfile.mkdtemp(prefix='aviary-kazoo-'))
-        self.request('ca', 'authority', '-x509')
-        for name in ('server', 'client'):
-            self.request(name, 'localhost', '-x509', '-CA', 'ca.pem', '-CAkey', 'ca.key')
-        # ZooKeeper reads a key store in PEM from one file with the key and the certificate.
-        store = self.read('server.key') + self.read('server.pem')
-        (self.directory / 'server-store.pem').write_bytes(store)
-
-    def request(self, name, common_name, *options):
-        subprocess.run(
-            ['openssl', 'req', '-newkey', 'rsa:2048', '-nodes', '-days', '2', '-subj',
-             f'/CN={common_name}', '-keyout', f'{name}.key', '-out', f'{name}.pem', *options],
-            cwd=self.directory, check=True, capture_output=True)
-
-    def read(self, name):
-        return (self.directory / name).read_bytes()
-
-    def settings(self):
-        """The lines of zoo.cfg for a server that speaks TLS and wants to know its clients."""
-        return (f'ssl.keyStore.location={self.directory}/server-store.pem',
-                f'ssl.trustStore.location={self.directory}/ca.pem')
-
-
 class ManagedServer:
     """One server, with a directory and ports that last from a run() to the destroy() after it."""
 
-    def __init__(self, certificates, settings, jaas):
-        self.certificates = certificates
+    def __init__(self, settings, jaas):
         self.settings = settings
         self.jaas = jaas
         self.server = None
@@ -69,11 +40,10 @@ class ManagedServer:
     def prepared(self):
         """A server that has its configuration and does not run yet."""
         self.secure_client_port = harness.free_port()
-        settings = [*self.settings, f'secureClientPort={self.secure_client_port}',
-                    *self.certificates.settings(), harness.NETTY_FACTORY]
+        settings = [*self.settings, *harness.options.tls_settings(self.secure_client_port), harness.NETTY_FACTORY]
         template = harness.with_netty(harness.server_template())
         if self.jaas:
-            login = self.certificates.directory / 'jaas.conf'
+            login = pathlib.Path(tempfile.mkdtemp(prefix='aviary-kazoo-')) / 'jaas.conf'
             login.write_text(self.jaas)
             settings += [f'authProvider.1={SASL_PROVIDER}', f'{LOGIN_CONFIG}={login}']
             # Java reads this property before ZooKeeper reads zoo.cfg.
@@ -109,11 +79,11 @@ class ManagedServer:
 
     @property
     def client_port(self):
-        return self.server.port
+        return self.secure_client_port if harness.options.uses_tls() else self.server.port
 
     @property
     def address(self):
-        return self.server.hosts
+        return f'127.0.0.1:{self.client_port}'
 
     @property
     def secure_address(self):
@@ -131,8 +101,7 @@ class ZookeeperCluster:
         settings = [*configuration_entries,
                     *(word.removeprefix(SYSTEM_PROPERTY) for word in java_system_properties
                       if word.startswith(SYSTEM_PROPERTY))]
-        self.certificates = Certificates()
-        self.members = [ManagedServer(self.certificates, settings, jaas_config)]
+        self.members = [ManagedServer(settings, jaas_config)]
 
     def __getitem__(self, index):
         return self.members[index]
@@ -160,6 +129,5 @@ class ZookeeperCluster:
         return [line for member in self.members for line in member.get_logs()]
 
     def get_ssl_client_configuration(self):
-        return {'client_key': self.certificates.read('client.key'),
-                'client_cert': self.certificates.read('client.pem'),
-                'ca_cert': self.certificates.read('ca.pem')}
+        client, ca = ((harness.options.KEYS / name).read_bytes() for name in ('client.pem', 'ca.pem'))
+        return {'client_key': client, 'client_cert': client, 'ca_cert': ca}

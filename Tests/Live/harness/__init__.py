@@ -21,6 +21,7 @@ import time
 import traceback
 import unittest
 
+from harness import options as run_options
 from harness import rawclient
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -28,6 +29,8 @@ sys.path.append(str(ROOT / 'Scripts' / 'support'))
 import dependencies  # noqa: E402  (found through the line above)
 
 dependencies.activate()
+# Peers import the harness too.
+os.environ['PYTHONPATH'] = os.pathsep.join(filter(None, [str(ROOT / 'Tests/Live'), os.environ.get('PYTHONPATH')]))
 FIXTURES = ROOT / 'Tests' / 'Fixtures'
 JARS = '/usr/share/java/slf4j-simple.jar:/usr/share/java/zookeeper.jar'
 # Debian's zookeeper.jar names a part of Netty only, and TLS needs these as well.
@@ -94,6 +97,9 @@ def optional(module):
         return None
 
 
+if optional('kazoo'):
+    run_options.configure_kazoo()
+
 # Between a look at a port and the server that opens it, a second look may find it free as well.
 given_ports = set()
 # Test files run in parallel: each locks the bytes of this file at the numbers of its ports.
@@ -152,6 +158,8 @@ class Server:
     # What it has besides the variables of the test.
     environment: dict[str, str] = {}
     poll_seconds = 0.01
+    # The port that clients use with the option --tls. Four letter words still go to `port`.
+    tls_port = None
 
     def __init__(self, settings=(), template=None, directory=None, port=None):
         """`settings` are lines of zoo.cfg; `directory` holds data of an earlier server."""
@@ -162,7 +170,9 @@ class Server:
         self.data.mkdir(exist_ok=True)
         self.port = port or free_port()
         self.address = ('127.0.0.1', self.port)
-        self.hosts = f'127.0.0.1:{self.port}'
+        if run_options.uses_tls() and not any(line.startswith('secureClientPort=') for line in settings):
+            self.tls_port = free_port()
+        self.hosts = f'127.0.0.1:{self.tls_port or self.port}'
         self.log = self.directory / f'server-{self.port}.log'
         self.configuration = self.directory / f'zoo-{self.port}.cfg'
         self.process = None
@@ -173,7 +183,12 @@ class Server:
         """Writes zoo.cfg for the next start."""
         own = (f'dataDir={self.data}', f'clientPort={self.port}')
         given = {line.partition('=')[0] for line in settings}
-        basic = (line for line in BASIC_SETTINGS if line.partition('=')[0] not in given)
+        defaults = list(BASIC_SETTINGS)
+        if self.tls_port:
+            defaults += [*run_options.tls_settings(self.tls_port), NETTY_FACTORY]
+        if run_options.extensions() == 'off':
+            defaults.append('keeperExtensions=false')
+        basic = (line for line in defaults if line.partition('=')[0] not in given)
         self.configuration.write_text('\n'.join((*basic, *own, *settings)) + '\n')
 
     def start(self, seconds=LONGEST_START_SECONDS):
@@ -195,12 +210,15 @@ class Server:
     def spawn(self, **options):
         """Starts the process, and waits for nothing."""
         environment = dict(os.environ, LC_ALL='C.UTF-8', **self.environment)
-        self.process = launch(self.template, self.configuration, self.log, self.directory, env=environment, **options)
+        template = with_netty(self.template) if self.tls_port else self.template
+        self.process = launch(template, self.configuration, self.log, self.directory, env=environment, **options)
 
     def answers(self):
         """Whether the server answers a handshake. The session is one that cannot exist, so that
         asking costs no transaction."""
         try:
+            if self.tls_port:
+                socket.create_connection(('127.0.0.1', self.tls_port), 1).close()
             rawclient.RawClient(self.address, session=(1, bytes(16)), limit=0.5).abandon()
         except rawclient.Refused:
             return True
@@ -236,7 +254,13 @@ class Server:
         return rawclient.ask(self.address, word)
 
     def client(self, **options):
-        return rawclient.RawClient(self.address, **options)
+        if self.tls_port:
+            client = rawclient.RawClient(('127.0.0.1', self.tls_port), tls=run_options.tls_context(), **options)
+        else:
+            client = rawclient.RawClient(self.address, **options)
+        if run_options.extensions() == 'requested':
+            client.read_feature_flags()
+        return client
 
     def log_text(self):
         return self.log.read_text(errors='replace') if self.log.exists() else ''
@@ -325,17 +349,9 @@ def too_long(*_):
     raise TooLong(f'the test took more than {LONGEST_TEST_SECONDS} s')
 
 
-def take_server_option():
-    """Moves `--server TEMPLATE` from the command line to the environment."""
-    if '--server' in sys.argv:
-        at = sys.argv.index('--server')
-        os.environ['AVIARY_TEST_SERVER'] = sys.argv[at + 1]
-        del sys.argv[at:at + 2]
-
-
 def main():
     """Runs the tests of the calling file; words on the command line choose tests by name."""
-    take_server_option()
+    run_options.take_from_command_line()
     run_tests(sys.modules['__main__'], sys.argv[1:])
 
 

@@ -20,7 +20,7 @@ if harness.optional('kazoo'):
     from harness import history, roundtrip
 
 # Tests are left out by it while their files are read.
-harness.take_server_option()
+harness.options.take_from_command_line()
 AVIARY, APACHE, APACHE_39 = 'aviary', 'apache', 'apache-3.9'
 # Apache takes the interval of its reaper from the command line, and Aviary from the file.
 REAPER = 'znode.container.checkIntervalMs'

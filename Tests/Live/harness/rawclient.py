@@ -133,6 +133,7 @@ class RawClient:
             self.socket = tls.wrap_socket(self.socket, server_hostname=address[0])
         self.received = b''
         self.xid = 0
+        self.feature_flags = None
         self.ping_seconds = None
         try:
             self._handshake(timeout_milliseconds, session, last_zxid, read_only, early)
@@ -209,6 +210,12 @@ class RawClient:
 
     def authenticate(self, scheme, credential):
         return self.call(AUTH, struct.pack('>i', 0) + text(scheme) + buffer(credential.encode()))
+
+    def read_feature_flags(self):
+        """Asks for Keeper's extensions. Returns the flags; None if the server has none."""
+        reply = self.call(GET_DATA, watch_record('/keeper/feature_flags'))
+        self.feature_flags = reply.body.buffer() if reply.error == OK else None
+        return self.feature_flags
 
     def identities(self):
         """What the server knows the client by, as `scheme:id`."""

@@ -1,12 +1,12 @@
 """A server with a TLS port, and clients with the keys of Tests/Fixtures/security."""
 
 import socket
-import ssl
 
 import harness
-from harness import rawclient
+from harness import options, rawclient
+from harness.options import tls_context as tls
 
-KEYS = harness.FIXTURES / 'security'
+KEYS = options.KEYS
 LOOPBACK = '127.0.0.1'
 LONGEST_RUN_SECONDS = 120
 # A server looks for changed files every 10 seconds.
@@ -23,9 +23,7 @@ class SecureServer(harness.Server):
         self.secure_port = harness.free_port()
         self.secure_hosts = f'{LOOPBACK}:{self.secure_port}'
         given = {line.partition('=')[0] for line in settings}
-        own = (f'secureClientPort={self.secure_port}', f'secureClientPortAddress={LOOPBACK}',
-               f'ssl.keyStore.location={KEYS}/server.pem', f'ssl.trustStore.location={KEYS}/ca.pem',
-               harness.NETTY_FACTORY)
+        own = (*options.tls_settings(self.secure_port), harness.NETTY_FACTORY)
         super().__init__((*settings, *(line for line in own if line.partition('=')[0] not in given)),
                          harness.with_netty(template or harness.server_template()))
 
@@ -55,13 +53,3 @@ class SecureServer(harness.Server):
             return client.identities()
         finally:
             client.close_session()
-
-
-def tls(certificate='client.pem', version=None):
-    """A context that trusts the fixtures' authority, and checks for whom a server's certificate is."""
-    context = ssl.create_default_context(cafile=KEYS / 'ca.pem')
-    if certificate:
-        context.load_cert_chain(KEYS / certificate)
-    if version:
-        context.minimum_version = context.maximum_version = version
-    return context

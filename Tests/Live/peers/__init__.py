@@ -19,4 +19,4 @@ def java_class(name: str, jars: str) -> list[str]:
         harness.dependencies.run("javac", *options, "-cp", libraries, "-d", folder, source)
 
     harness.dependencies.populate(classes, compile_into)
-    return ["-cp", f"{classes}:{libraries}", name]
+    return [*harness.options.java_flags(), "-cp", f"{classes}:{libraries}", name]

@@ -4,6 +4,7 @@ import sys
 import threading
 import time
 
+import harness  # noqa: F401  (applies the option --tls to kazoo)
 from kazoo.client import KazooClient
 
 HOSTS, RECIPE, PATH = sys.argv[1:4]

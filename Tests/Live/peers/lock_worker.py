@@ -45,6 +45,7 @@ def write(folder, token):
 
 
 def contend(kind, hosts, path, folder, rounds):
+    import harness  # noqa: F401  (applies the option --tls to kazoo)
     from kazoo.client import KazooClient
     from kazoo.recipe.lock import Lock
 

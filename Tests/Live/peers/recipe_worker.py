@@ -7,6 +7,7 @@ import pathlib
 import sys
 import time
 
+import harness  # noqa: F401  (applies the option --tls to kazoo)
 from kazoo.client import KazooClient
 
 ROLE, HOSTS, PATH = sys.argv[1:4]

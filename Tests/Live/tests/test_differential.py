@@ -63,6 +63,13 @@ class Comparison(unittest.TestCase):
 @needs_apache_39
 class BesideApache(unittest.TestCase):
     def test_random_pipelines_get_the_same_replies_and_events(self):
+        self.assert_no_difference()
+
+    def test_replies_and_events_are_the_same_over_tls_and_in_keepers_dialect(self):
+        with harness.options.applied(tls=True, extensions="requested"):
+            self.assert_no_difference()
+
+    def assert_no_difference(self):
         outcomes = list(run.outcomes(SEEDS, len(SEEDS)))
         differences = [f"seed {each.seed}: {each.difference}" for each in outcomes if each.difference]
         if differences:

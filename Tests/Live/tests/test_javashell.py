@@ -27,8 +27,8 @@ class JavaShell(Shell):
     """Tells the answers of commands apart with a question about a node that is not there."""
 
     def __init__(self, case, hosts):
-        memory = ['-Xmx256m', '-Dfile.encoding=UTF-8', '-cp', f'{SILENT}:{JAR}']
-        super().__init__(case, ['java', *memory, MAIN, '-server', hosts])
+        memory = ['-Xmx256m', '-Dfile.encoding=UTF-8', '-cp', f'{SILENT}:{JAR}:{harness.NETTY_JARS}']
+        super().__init__(case, ['java', *harness.QUICK_JVM, *harness.options.java_flags(), *memory, MAIN, '-server', hosts])
         self.expect(r'WatchedEvent state:SyncConnected type:None path:null[^\n]*\n', 30)
 
     def run(self, line):
@@ -197,6 +197,10 @@ class JavaShellRestart(JavaShellCase):
         self.shell.expect(rf'type:NodeDataChanged path:{self.path}\b')
         other.create(self.path + '/p')
         self.shell.expect(rf'type:NodeCreated path:{self.path}/p\b')
+
+
+class JavaShellTestsOverTLS(harness.options.OverTLS, JavaShellTests):
+    pass
 
 
 if __name__ == '__main__':

@@ -525,5 +525,17 @@ class Recipes(harness.ServerCase):
         self.assertEqual(self.client.get_children(self.path + '/taken'), [])
 
 
+class OperationsOverTLS(harness.options.OverTLS, Operations):
+    pass
+
+
+class WatchesOverTLS(harness.options.OverTLS, Watches):
+    pass
+
+
+class RecipesOverTLS(harness.options.OverTLS, Recipes):
+    pass
+
+
 if __name__ == '__main__':
     harness.main()

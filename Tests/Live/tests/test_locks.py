@@ -257,5 +257,9 @@ class Commands(LockCase):
         self.assertGreater(waiter['token'], leader['token'])
 
 
+class ContentionOverTLS(harness.options.OverTLS, Contention):
+    pass
+
+
 if __name__ == '__main__':
     harness.main()

@@ -96,5 +96,9 @@ class Recipes(harness.ServerCase):
                 self.assertEqual(total, [str(30 * len(peers))])
 
 
+class RecipesOverTLS(harness.options.OverTLS, Recipes):
+    pass
+
+
 if __name__ == '__main__':
     harness.main()

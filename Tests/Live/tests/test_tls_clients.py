@@ -26,16 +26,7 @@ CREATOR_ONLY = [(31, 'auth', '')]
 AVIARY = harness.command_line(harness.server_template(), '{cfg}')[0]
 LONGEST_START_SECONDS = 60
 
-# What Java's client is told by its users; all else is left at its defaults.
-JAVA_SETTINGS = {
-    'zookeeper.client.secure': 'true',
-    'zookeeper.clientCnxnSocket': 'org.apache.zookeeper.ClientCnxnSocketNetty',
-    'zookeeper.ssl.keyStore.location': KEYS / 'client.jks',
-    'zookeeper.ssl.keyStore.password': PASSWORD,
-    'zookeeper.ssl.trustStore.location': KEYS / 'trust.p12',
-    'zookeeper.ssl.trustStore.password': PASSWORD,
-}
-JAVA_FLAGS = [f'-D{key}={value}' for key, value in JAVA_SETTINGS.items()]
+JAVA_FLAGS = list(harness.options.JAVA_TLS_FLAGS)
 APACHE_39 = (f"{' '.join(JAVA)} -cp '{harness.OTHER_JARS}/*' "
              'org.apache.zookeeper.server.quorum.QuorumPeerMain {cfg}')
 
@@ -154,7 +145,7 @@ class Shells(TLSCase):
     def check_all(self, server):
         self.check(server.secure_hosts, '--ca', KEYS / 'ca.pem', '--cert', KEYS / 'client.pem')
         properties = server.directory / 'client.properties'
-        properties.write_text(''.join(f'{key}={value}\n' for key, value in JAVA_SETTINGS.items()))
+        properties.write_text(''.join(flag.removeprefix('-D') + '\n' for flag in JAVA_FLAGS))
         self.check(server.secure_hosts, '--client-configuration', properties)
         self.check(server.secure_hosts, CLIENT_JVMFLAGS=' '.join(JAVA_FLAGS))
 

@@ -1,11 +1,14 @@
 """A client that sends a pipeline with a habit, and writes down what comes back."""
 
 import collections
+import contextlib
 import select
 import socket
+import ssl
 import struct
 import time
 
+import harness
 from campaigns.differential import transcripts
 from campaigns.differential.plans import Habit
 from harness import operations, rawclient
@@ -17,6 +20,9 @@ STUCK_SECONDS = 40
 # Fixed, or the kernel would hide a slow client behind many megabytes.
 SOCKET_BUFFER_BYTES = 128 << 10
 CHUNK_BYTES = 1 << 20
+RECORD_BYTES = 16 << 10
+# The outcomes of a TLS call that needs more of a record, or more room.
+WOULD_BLOCK = (ssl.SSLWantReadError, ssl.SSLWantWriteError)
 PROMPT = Habit()
 
 
@@ -48,13 +54,19 @@ class Valve:
 class Client:
     def __init__(self, name, member, session_seconds, separates_events=False):
         self.name, self.member = name, member
+        # Apache needs pings, because its CommitProcessor can miss a wake-up. Aviary gets none while a prompt client
+        # waits, so a reply that only the next ping would release shows as a stuck pipeline.
+        self.may_wait_silently = not harness.is_apache(member.template) and session_seconds > 2 * STUCK_SECONDS
+        # OpenSSL must be offered the same bytes again after a write that would block.
+        self.offered_bytes = 0
         self.raw = member.client(timeout_milliseconds=session_seconds * 1000, limit=STUCK_SECONDS)
         self.socket = self.raw.socket
         self.port = self.socket.getsockname()[1]
         self.socket.setblocking(False)
         for option in (socket.SO_RCVBUF, socket.SO_SNDBUF):
             self.socket.setsockopt(socket.SOL_SOCKET, option, SOCKET_BUFFER_BYTES)
-        self.replies = transcripts.Transcript()
+        self.uses_tls = isinstance(self.socket, ssl.SSLSocket)
+        self.replies = transcripts.Transcript(is_keeper_dialect=bool(self.raw.feature_flags))
         self.events = transcripts.Transcript() if separates_events else self.replies
         self.unanswered = collections.deque()
         self.output, self.input = bytearray(), bytearray()
@@ -71,7 +83,7 @@ class Client:
         self.last_progress = time.monotonic()
         try:
             while unsent or self.unanswered or not until():
-                self.fill_output(unsent, habit.window)
+                self.fill_output(unsent, habit)
                 self.transfer(reading, sending, may_read=not (habit.sends_first and (unsent or self.output)))
                 if not self.unanswered:
                     self.last_progress = time.monotonic()
@@ -94,13 +106,15 @@ class Client:
         bodies, self.bodies = self.bodies, None
         return bodies
 
-    def fill_output(self, unsent, window):
-        while unsent and len(self.output) < CHUNK_BYTES and len(self.unanswered) != window:
+    def fill_output(self, unsent, habit):
+        while unsent and len(self.output) < CHUNK_BYTES and len(self.unanswered) != habit.window:
             code, record = unsent.popleft()
             self.output += self.raw.encode(code, record)
             self.unanswered.append((self.raw.xid, code))
             self.is_closing = code == rawclient.CLOSE_SESSION
-        if not self.output and not self.is_closing and time.monotonic() > self.last_sent + PING_SECONDS:
+        is_silent = self.unanswered and self.may_wait_silently and habit.name == PROMPT.name
+        interval = 2 * STUCK_SECONDS if is_silent else PING_SECONDS
+        if not self.output and not self.is_closing and time.monotonic() > self.last_sent + interval:
             self.output += operations.PING_FRAME
 
     def transfer(self, reading, sending, may_read):
@@ -116,13 +130,17 @@ class Client:
         poll.register(self.socket, wanted)
         for _, events in poll.poll(seconds * 1000):
             if events & ~select.POLLIN and wanted & select.POLLOUT:
-                self.send(sending)
+                with contextlib.suppress(*WOULD_BLOCK):
+                    self.send(sending)
             if events & ~select.POLLOUT and wanted & select.POLLIN:
-                self.receive(reading)
+                with contextlib.suppress(*WOULD_BLOCK):
+                    self.receive(reading)
 
     def send(self, valve):
         is_ping = self.output == operations.PING_FRAME
-        size = self.socket.send(self.output[: min(valve.allowance(), 2 * SOCKET_BUFFER_BYTES)])
+        self.offered_bytes = self.offered_bytes or min(valve.allowance(), 2 * SOCKET_BUFFER_BYTES)
+        size = self.socket.send(self.output[: self.offered_bytes])
+        self.offered_bytes = 0
         del self.output[:size]
         valve.count(size)
         self.last_sent = time.monotonic()
@@ -130,7 +148,8 @@ class Client:
             self.last_progress = self.last_sent
 
     def receive(self, valve):
-        data = self.socket.recv(min(valve.allowance(), 2 * SOCKET_BUFFER_BYTES))
+        # Over TLS, this returns exactly one record.
+        data = self.socket.recv(RECORD_BYTES if self.uses_tls else min(valve.allowance(), 2 * SOCKET_BUFFER_BYTES))
         if not data:
             raise ConnectionError("the server closed the connection")
         valve.count(len(data))
@@ -138,6 +157,9 @@ class Client:
         while len(self.input) >= 4 and len(self.input) >= (end := 4 + struct.unpack_from(">i", self.input)[0]):
             frame = memoryview(self.input[4:end])
             del self.input[:end]
+            if self.uses_tls and self.input:
+                raise Incomplete(f"{self.name}: a frame shares a TLS record with the next, which a stock client "
+                                 "would read only after its next request or ping")
             self.take(*transcripts.parse(frame))
 
     def take(self, xid, zxid, error, body):

@@ -2,7 +2,8 @@
 
 A seed has one writer and one or two watchers, each at the leader, a follower or an observer. A client is
 prompt, slow or stalling, sends everything before it reads, or has a link that is narrow in both directions.
-Whatever Apache completes, Aviary must complete with the same replies, events and final tree.
+Whatever Apache completes, Aviary must complete with the same replies, events and final tree, and no reply may
+wait for the client's next request or ping.
 
 The exit status is 1 if a seed differs, or if Apache completes too few for a comparison.
 """
@@ -31,8 +32,10 @@ def options_given():
     parser.add_argument("--count", type=int, default=1000, help="how many seeds (1000)")
     parser.add_argument("--jobs", type=int, default=20, help="seeds that run at a time (20)")
     parser.add_argument("--control", action="store_true", help="compare Apache with itself, to check this test")
-    # Importing `ensembles` has already taken this option from the command line.
+    # Importing `ensembles` has already taken these options from the command line.
     parser.add_argument("--server", help="the command of the server, with {cfg} for its configuration file")
+    parser.add_argument("--tls", action="store_true", help="connect all clients over TLS")
+    parser.add_argument("--extensions", choices=harness.options.EXTENSION_MODES, help="Keeper's extensions (on)")
     options = parser.parse_args()
     if options.count < 1 or options.jobs < 1:
         parser.error("--count and --jobs must be at least 1")

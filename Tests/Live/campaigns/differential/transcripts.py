@@ -37,7 +37,8 @@ def abridged(data):
 
 
 class Transcript:
-    def __init__(self):
+    def __init__(self, is_keeper_dialect=False):
+        self.is_keeper_dialect = is_keeper_dialect
         self.entries = []
         self.zxids = {}
 
@@ -59,7 +60,11 @@ class Transcript:
         fields = []
         if code in (rawclient.MULTI, operations.MULTI_READ):
             while not (header := body.unpack(">ibi"))[1]:
-                fields.append((header, *self.result(header[0], body)))
+                if self.is_keeper_dialect and code == operations.MULTI_READ and header[2]:
+                    # In this dialect a failed read keeps its type and has no body.
+                    fields.append(((FAILED_OPERATION, *header[1:]), header[2]))
+                else:
+                    fields.append((header, *self.result(header[0], body)))
         elif code in (rawclient.CREATE, operations.CREATE2, rawclient.GET_DATA):
             data = body.buffer()
             fields.append(data if data is None else abridged(data))

@@ -1,0 +1,113 @@
+"""Options that apply to every server and client of a run. They are environment variables, so peers inherit them.
+
+--server TEMPLATE      AVIARY_TEST_SERVER: the server's command, with {cfg} for its zoo.cfg, or `apache`
+--tls                  AVIARY_TEST_TLS: clients use a TLS-only port, with a certificate, as after `aviary init`
+--extensions MODE      AVIARY_TEST_EXTENSIONS: Keeper's extensions are `off`, `on` (the default), or `requested`
+                       by every raw client in its first request, as ClickHouse does
+"""
+
+import contextlib
+import functools
+import os
+import pathlib
+import ssl
+import sys
+from unittest import mock
+
+KEYS = pathlib.Path(__file__).resolve().parents[2] / "Fixtures/security"
+EXTENSION_MODES = ("off", "on", "requested")
+STORE_PASSWORD = "aviary-test"
+# What users give Java's client for TLS; everything else keeps its default.
+JAVA_TLS_FLAGS = (
+    "-Dzookeeper.client.secure=true",
+    "-Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty",
+    f"-Dzookeeper.ssl.keyStore.location={KEYS}/client.jks",
+    f"-Dzookeeper.ssl.keyStore.password={STORE_PASSWORD}",
+    f"-Dzookeeper.ssl.trustStore.location={KEYS}/trust.p12",
+    f"-Dzookeeper.ssl.trustStore.password={STORE_PASSWORD}",
+)
+
+
+def uses_tls():
+    return bool(os.environ.get("AVIARY_TEST_TLS"))
+
+
+def extensions():
+    return os.environ.get("AVIARY_TEST_EXTENSIONS", "on")
+
+
+def variables(server=None, tls=False, extensions=None):
+    """The environment for these options."""
+    if extensions not in (None, *EXTENSION_MODES):
+        sys.exit(f"--extensions takes one of {', '.join(EXTENSION_MODES)}")
+    chosen = {"AVIARY_TEST_SERVER": server, "AVIARY_TEST_EXTENSIONS": extensions}
+    if tls:
+        # Aviary's commands and RecipePeer read the last two.
+        chosen |= {"AVIARY_TEST_TLS": "1", "AVIARY_CA": f"{KEYS}/ca.pem", "AVIARY_CERT": f"{KEYS}/client.pem"}
+    return {name: value for name, value in chosen.items() if value}
+
+
+def take_from_command_line():
+    """Moves the options from `sys.argv` to the environment."""
+    given = {}
+    for name, word_count in (("server", 2), ("extensions", 2), ("tls", 1)):
+        if f"--{name}" in sys.argv:
+            at = sys.argv.index(f"--{name}")
+            given[name] = sys.argv[at : at + word_count][-1]
+            del sys.argv[at : at + word_count]
+    os.environ.update(variables(**given))
+
+
+@contextlib.contextmanager
+def applied(**chosen):
+    with mock.patch.dict(os.environ, variables(**chosen)):
+        yield
+
+
+class OverTLS:
+    """Runs the tests of a class again over TLS: `class WatchesOverTLS(OverTLS, Watches)`."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.enterClassContext(applied(tls=True))
+        super().setUpClass()
+
+
+def tls_settings(port):
+    """The lines of zoo.cfg for a TLS port on loopback."""
+    return (
+        f"secureClientPort={port}",
+        "secureClientPortAddress=127.0.0.1",
+        f"ssl.keyStore.location={KEYS}/server.pem",
+        f"ssl.trustStore.location={KEYS}/ca.pem",
+    )
+
+
+def tls_context(certificate="client.pem", version=None):
+    """A client's context, which trusts the fixtures' CA and verifies the host name."""
+    context = ssl.create_default_context(cafile=KEYS / "ca.pem")
+    if certificate:
+        context.load_cert_chain(KEYS / certificate)
+    if version:
+        context.minimum_version = context.maximum_version = version
+    return context
+
+
+def java_flags():
+    return JAVA_TLS_FLAGS if uses_tls() else ()
+
+
+@functools.cache
+def configure_kazoo():
+    """Makes TLS the default of each KazooClient that is created while the option is on, also in kazoo's own tests."""
+    from kazoo.client import KazooClient
+
+    initialize = KazooClient.__init__
+    files = {"ca": f"{KEYS}/ca.pem", "certfile": f"{KEYS}/client.pem", "keyfile": f"{KEYS}/client.pem"}
+
+    @functools.wraps(initialize)
+    def with_defaults(client, *arguments, **named):
+        defaults = {"use_ssl": True, **files} if uses_tls() else {}
+        initialize(client, *arguments, **(defaults | named))
+
+    KazooClient.__init__ = with_defaults
