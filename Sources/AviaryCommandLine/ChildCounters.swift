@@ -29,16 +29,27 @@ package struct ChildCounters: Sendable {
     /// The maximum number of requests in flight.
     private static let window = 16
 
+    /// Ten digits from this number on are more likely a Unix time than a sequence number.
+    private static let firstTimestamp: Int64 = 1_000_000_000
+
     private var wanted: [Path: Int64] = [:]
+    /// The counters that the source has recorded.
+    private var recorded: [Path: Int64] = [:]
 
     package init() {}
 
+    /// Adds a node. Add parents before their children.
+    ///
     /// - Parameter createdChildren: the original's count of children ever created; 0 if it is unknown.
     package mutating func add(_ path: Path, createdChildren: Int64, isContainer: Bool) {
-        // Skip containers: advancing the counter creates a temporary child, and the server deletes
-        // an empty container once it has had a child.
+        if createdChildren > 0 { recorded[path] = createdChildren }
+        // A container's counter is restored only along with a child: advancing it creates a
+        // temporary child, and the server deletes an empty container once it has had one.
         if !isContainer { want(createdChildren, below: path) }
-        if let number = path.sequenceNumber, let parent = path.parent {
+        guard let parent = path.parent else { return }
+        let count = recorded[parent]
+        want(count ?? 0, below: parent)
+        if let number = path.sequenceNumber, count == nil || number < Self.firstTimestamp {
             want(number + 1, below: parent)
         }
     }
@@ -51,7 +62,7 @@ package struct ChildCounters: Sendable {
     package struct Plan: Sendable {
         fileprivate(set) var advances: [(parent: Path, steps: Int)] = []
         fileprivate var requestByteCount = ChildCounters.smallRequestByteCount
-        /// One line for each parent whose counter is advanced, or is too far behind.
+        /// One line for each parent whose counter is advanced.
         package fileprivate(set) var notes: [String] = []
 
         /// Advances the counters. Call this once the nodes exist. Shows progress on a terminal.
@@ -78,14 +89,13 @@ package struct ChildCounters: Sendable {
     ///
     /// - Parameter created: the nodes that will be created first, each of which advances its parent's
     ///   counter by one.
-    package func plan(afterCreating created: [Path], _ zk: ZooKeeper) async throws(ClientError)
-        -> Plan
-    {
+    /// - Throws: `WriteDryRun.Refusal` if that takes more than `maximumSteps`, or `ClientError`.
+    package func plan(afterCreating created: [Path], _ zk: ZooKeeper) async throws -> Plan {
         let newChildren = Dictionary(
             created.compactMap { $0 == .root ? nil : $0.parent.map { ($0, Int64(1)) } },
             uniquingKeysWith: +)
         let new = Set(created)
-        var (plan, budget) = (Plan(), Self.maximumSteps)
+        var plan = Plan()
         var parents = wanted.sorted { $0.key < $1.key }[...]
         while !parents.isEmpty {
             let batch = parents.prefix(Self.window).map { ($0, $1, zk.submit(.exists($0))) }
@@ -97,13 +107,7 @@ package struct ChildCounters: Sendable {
                 else { continue }
                 let current = live + (newChildren[parent] ?? 0)
                 let steps = wanted - current
-                if steps > budget {
-                    plan.notes.append(
-                        "New sequential nodes below \(parent.shown) are numbered from "
-                            + "\(current) on, not from \(wanted): that is more than "
-                            + "\(Self.maximumSteps) steps away, counting all parents")
-                } else if steps > 0 {
-                    budget -= steps
+                if steps > 0 {
                     plan.advances.append((parent, Int(steps)))
                     plan.notes.append(
                         "Advancing the sequence counter of \(parent.shown) to \(wanted) creates and "
@@ -112,7 +116,18 @@ package struct ChildCounters: Sendable {
                 }
             }
         }
-        if Self.maximumSteps - budget > Self.fewSteps,
+        let total = plan.advances.reduce(0) { $0 + $1.steps }
+        if total > Self.maximumSteps, let most = plan.advances.max(by: { $0.steps < $1.steps }) {
+            throw WriteDryRun.Refusal(
+                path: most.parent,
+                problem:
+                    "the sequence counters cannot be restored: that takes \(total) steps, \(most.steps) of them "
+                    + "for \(most.parent.shown), and the limit is \(Self.maximumSteps). --skip-counters copies "
+                    + "the nodes without their counters, but new sequential nodes then reuse old numbers, "
+                    + "which makes applications such as ClickHouse lose data",
+                cause: nil)
+        }
+        if total > Self.fewSteps,
             try await zk.acceptsRequest(byteCount: Self.requestByteCount)
         {
             plan.requestByteCount = Self.requestByteCount

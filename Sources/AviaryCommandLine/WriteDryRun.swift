@@ -29,7 +29,7 @@ package struct WriteDryRun: Sendable {
         package let path: Path
         /// A description of the problem, as a clause that includes the path.
         package let problem: String
-        /// The server's error; nil if the write is too large.
+        /// The server's error; nil if a limit of size or work is exceeded.
         package let cause: ClientError?
     }
 

@@ -110,9 +110,7 @@ struct SubtreeRestore: Sendable {
 
     /// Plans how to advance the live sequence counters that will still be lower than the backup's
     /// after `changes` are applied.
-    func planCounters(after changes: [Change], _ zk: ZooKeeper) async throws(ClientError)
-        -> ChildCounters.Plan
-    {
+    func planCounters(after changes: [Change], _ zk: ZooKeeper) async throws -> ChildCounters.Plan {
         var counters = ChildCounters()
         for node in nodes where node.path.isWithin(subtree.newPath) {
             counters.add(

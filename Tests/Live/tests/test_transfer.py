@@ -94,6 +94,32 @@ class Counts(TransferCase):
         self.assertEqual('', self.shell('import', '--skip-counters', self.path + '-copy', self.file).stderr)
         self.assertEqual(1, self.add(self.path + '-copy'))
 
+    def test_counters_beyond_the_limit_are_refused_before_the_first_write(self):
+        paths = ('/', '/a', '/a/log-0006000000', '/b', '/b/log-0005000000')
+        self.file.write_text(''.join(json.dumps({'path': path, 'data': ''}) + '\n' for path in paths))
+        for options in (['--dry-run'], []):
+            refusal = self.shell('import', *options, self.path, self.file, code=1).stderr
+            self.assertRegex(refusal, f'11000000 steps, 6000000 of them for {self.path}/a.*--skip-counters')
+            self.shell('stat', self.path, code=1)
+        self.shell('import', '--skip-counters', self.path, self.file)
+        self.assertEqual(1, self.add(self.path + '/a'))
+
+    def test_a_unix_time_in_a_name_is_not_a_sequence_number(self):
+        self.client.create(self.path)
+        self.client.create(self.path + '/backup-1700000000')
+        self.shell('export', self.path, self.file)
+        self.shell('import', self.path + '-copy', self.file)
+        self.assertEqual(1, self.add(self.path + '-copy'))
+
+    def test_a_container_with_a_child_keeps_its_counter(self):
+        self.shell('create', '-c', self.path)
+        self.client.create(self.path + '/keep')
+        self.shell('create', self.path + '/gone')
+        self.shell('delete', self.path + '/gone')
+        self.shell('export', self.path, self.file)
+        self.shell('import', self.path + '-copy', self.file)
+        self.assertEqual(2, self.add(self.path + '-copy'))
+
     def test_a_file_that_would_fail_halfway_changes_nothing(self):
         for paths, reason in ((['/', '/a/b'], 'does not create it before'), (['/', '/a/b', '/a'], 'does not exist'),
                               (['/', '/a', '/a'], 'twice')):
