@@ -22,7 +22,8 @@ package struct RestoreCommand: ParsableCommand {
             --epoch that the first one printed. --keep-zxid is for data that is only inspected.
 
             --to-time selects the state before the first transaction, in zxid order, with a later \
-            time. `aviary log BACKUP` shows zxids and times. Only a backup made with --all goes back \
+            time. A time after the backup restores all of it, with a warning. \
+            `aviary log BACKUP` shows zxids and times. Only a backup made with --all goes back \
             before its newest snapshot. Apache's snapshots are fuzzy: if one holds transactions after \
             the target, an older one is needed.
 
@@ -132,7 +133,8 @@ package struct RestoreCommand: ParsableCommand {
             var restoration = Restoration(try settings())
             var tree = try point.prepare(&restoration, snapshots: files, logs: logs)
             let last = tree.lastProcessedZxid
-            try point.checkTime(
+            progress.finish()
+            try point.warnIfTimeIsNotReached(
                 reached: last, snapshots: files, logs: logs, in: try source.snapshots())
             let time = try LogCursor.time(of: last, in: logs)
             let epoch = keepZxid ? nil : try target.chooseEpoch(named: epoch, files, logs)

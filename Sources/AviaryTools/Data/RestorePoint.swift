@@ -48,13 +48,13 @@ struct RestorePoint: ParsableArguments {
         }
     }
 
-    /// Rejects a `--to-time` that is later than the backup, or in the future, because the restored
-    /// state would be older than requested.
+    /// Warns on standard error if `--to-time` is later than the backup, or in the future, because
+    /// the restored state may then be older than requested.
     ///
     /// - Parameters:
     ///   - last: the last transaction up to that time.
     ///   - directory: the directory that holds the snapshots.
-    func checkTime<Source: FileSystem & ~Copyable>(
+    func warnIfTimeIsNotReached<Source: FileSystem & ~Copyable>(
         reached last: Zxid, snapshots: borrowing Source, logs: borrowing Source,
         in directory: String
     ) throws(StorageError) {
@@ -64,20 +64,18 @@ struct RestorePoint: ParsableArguments {
         let taken = (try? Files.status(of: "\(directory)/\(SelfContainedMark.name)"))?.modified
         let end = ((taken ?? Clock.now.wallMilliseconds / 1000) + 1) * 1000
         let isAtEnd = (try? SelfContainedMark.check(last, in: snapshots)) != nil
-        guard isAtEnd, asked > end,
-            try asked > LogCursor.time(of: last, in: logs)?.milliseconds ?? end
-        else {
-            return
-        }
+        guard isAtEnd, asked > end else { return }
+        let reached = try LogCursor.time(of: last, in: logs)
+        guard asked > reached?.milliseconds ?? end else { return }
         let reason =
             taken.map {
                 "is after the backup was taken, at \(Timestamp(milliseconds: $0 * 1000).text)"
             }
             ?? "is in the future"
-        throw StorageError(
-            .missing,
-            "\(Timestamp(milliseconds: asked).text) \(reason); leave out --to-time to restore its latest state, \(last)"
-        )
+        let time = reached.map { " of \($0.text)" } ?? ""
+        writeToStandardError(
+            "aviary: warning: \(Timestamp(milliseconds: asked).text) \(reason); the restored state "
+                + "ends with the last transaction, \(last)\(time)\n")
     }
 
     /// Says on standard error how an ambiguous zxid or time was read.

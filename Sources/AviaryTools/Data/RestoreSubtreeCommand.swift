@@ -111,7 +111,8 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
         let files = try Place.open(try directories.snapshots(), progress)
         let logs = try Place.open(try directories.logs(), progress)
         let tree = try point.prepare(&restoration, snapshots: files, logs: logs)
-        try point.checkTime(
+        progress.finish()
+        try point.warnIfTimeIsNotReached(
             reached: tree.lastProcessedZxid, snapshots: files, logs: logs,
             in: try directories.snapshots())
         return tree.snapshot

@@ -127,16 +127,21 @@ class SeparateLogDisk(ToolCase):
         listed = self.shell("create -s /copy/n", "create -s /skipped/n", "ls /copy", "ls /skipped")
         self.assertEqual(["501", "1"], re.findall(r"n0*(\d+)", listed))
 
-    def test_a_time_that_the_source_does_not_cover_is_refused(self):
+    def test_a_time_that_the_source_does_not_cover_restores_everything_with_a_warning(self):
         self.shell("create /app old")
         self.ends(0, "backup", self.zoo_cfg, "out")
         taken = int((self.folder / "out/version-2/self-contained").stat().st_mtime)
         self.ends(0, "restore", "out", "new", "--dry-run", "--to-time", taken + 1)
         for source, reason in (("out", "after the backup was taken"), (self.zoo_cfg, "in the future")):
-            for words in (("restore", source, "new"),
-                          ("data", "restore-subtree", source, "/app", "--server", self.server.hosts)):
+            last = self.value("restore", source, "new", "--dry-run")
+            name = reason.split()[0]
+            for words in (("restore", source, name),
+                          ("data", "restore-subtree", source, "/app", "--as", f"/{name}",
+                           "--server", self.server.hosts)):
                 run = self.run_tool(*words, "--to-time", taken + 3600)
-                self.assertEqual((1, True), (run.returncode, reason in run.stderr), run.stderr)
+                self.assertEqual(0, run.returncode, run.stderr)
+                self.assertRegex(run.stderr, f"warning: .*{reason}.*{last['lastZxid']} of {last['lastTime']}")
+            self.assertEqual("old\n", self.shell(f"get /{name}"))
 
     def corrupt(self, path):
         """Flips a bit in the transaction that created the node. Returns it, and its file."""
