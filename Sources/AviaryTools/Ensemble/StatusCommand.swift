@@ -9,14 +9,17 @@ package struct StatusCommand: AsyncParsableCommand {
         commandName: "status",
         abstract: "Show whether each server is serving, with its role and last zxid.",
         discussion: """
-            Sends srvr, which is always allowed, to each named Aviary or Apache server. It opens no \
+            Sends srvr, which is always allowed, to each named Aviary or Apache server. That needs no \
             session, so it suits the health check of a container. A server whose disk is full or \
             hung does not count as serving. `aviary ensemble status` shows the other members too.
 
             --json prints one object per server: server, serves, mode (standalone, leader, follower, \
             observer, read-only), zxid, clients, version, reason if it is not serving, waiting if it says \
-            why it has no leader, and otherLeaders if it is one of several leaders. A standalone \
-            server beside a leader counts as one.
+            why it has no leader, and otherLeaders if its ensemble has several leaders.
+
+            The servers may belong to different ensembles. If several accept writes, the leaders' member \
+            lists decide: an ensemble is split if two lists share a member, or if a listed member runs \
+            standalone. A list that can be read neither with conf nor in a session counts as a split.
 
             Examples:
               aviary status
@@ -29,7 +32,7 @@ package struct StatusCommand: AsyncParsableCommand {
                   In a Dockerfile.
 
             Exit status: 0 all are serving; 1 some are down, without quorum or cannot write, or \
-            more than one leads, or one is standalone beside a leader; 2 wrong usage.
+            an ensemble is split; 2 wrong usage.
             """)
 
     @Flag(help: "Print one JSON object per line.")
@@ -45,7 +48,7 @@ package struct StatusCommand: AsyncParsableCommand {
         var states = await probe.hosts.concurrentMap {
             await probe.status(of: .init(host: $0, isEncrypted: probe.isEncrypted))
         }
-        if !rivals(among: states, at: probe.hosts).isEmpty {
+        if !writerIndices(among: states, at: probe.hosts).isEmpty {
             try await Task.sleep(for: ServerProbe.confirmationDelay)
             // Probe again, this time with server ids, to recognize a server that was named twice.
             states = await probe.hosts.concurrentMap {
@@ -56,36 +59,63 @@ package struct StatusCommand: AsyncParsableCommand {
             await probe.addingWaitReason(
                 to: state, at: .init(host: host, isEncrypted: probe.isEncrypted))
         }
-        let leaders = rivals(among: states, at: probe.hosts)
+        let writers = await writers(among: states, probe)
+        let rivals = { (name: String) -> [String] in
+            guard let own = writers.first(where: { "\($0.host)" == name }) else { return [] }
+            return writers.filter { $0.host != own.host && $0.isRival(of: own) }.map {
+                "\($0.host)"
+            }
+        }
+        let split = writers.filter { !rivals("\($0.host)").isEmpty }
         let outsiders = await outsiders(among: states, probe)
         let output = Output()
         if json {
-            for state in states { output.json { state.write(to: &$0, rivals: leaders) } }
+            for state in states { output.json { state.write(to: &$0, rivals: rivals(state.name)) } }
         } else {
             print(states, outsiders: outsiders, to: output)
-            if !leaders.isEmpty {
-                let names = leaders.joined(separator: " and ")
-                let verb =
-                    states.contains { $0.now.mode == "standalone" } ? "accept writes" : "lead"
-                output.line(output.bad("\(names) each \(verb): \(EnsembleView.splitAdvice)"))
-            }
+            if !split.isEmpty { output.line(output.bad(explanation(ofSplit: split))) }
         }
         try output.finish()
-        if !leaders.isEmpty || states.contains(where: { $0.reasonNotServing != nil }) {
+        if !split.isEmpty || states.contains(where: { $0.reasonNotServing != nil }) {
             throw ToolExit.found
         }
     }
 
-    /// The names of the leaders, and of any standalone servers listed along with a leader; empty
-    /// unless there are at least two such servers.
-    private func rivals(among states: [MemberFacts], at hosts: [Host]) -> [String] {
+    /// The positions of the leaders, and of any standalone servers listed along with a leader;
+    /// empty unless there are at least two such servers.
+    private func writerIndices(among states: [MemberFacts], at hosts: [Host]) -> [Int] {
         let leading = states.indices.filter { states[$0].now.mode == "leader" }
         let distinct = leading.filter { index in
             !leading.contains { $0 < index && hosts[$0].isSame(as: hosts[index]) }
         }
         let standalone = leading.isEmpty ? [] : states.filter { $0.now.mode == "standalone" }
         let names = (distinct.map { states[$0] }.distinctLeaders + standalone).map(\.name)
-        return names.count > 1 ? names : []
+        return names.count > 1 ? names.compactMap(states.map(\.name).firstIndex) : []
+    }
+
+    private func writers(among states: [MemberFacts], _ probe: ServerProbe) async -> [Writer] {
+        await writerIndices(among: states, at: probe.hosts).concurrentMap { index in
+            let (host, sample) = (probe.hosts[index], states[index].now)
+            if sample.mode == "standalone" { return Writer(host: host, role: .standalone) }
+            var list = sample.memberList
+            if list == nil { list = await probe.members(at: host) }
+            let members = list.map {
+                MemberLocator(configuration: $0, source: host, isEncrypted: probe.isEncrypted)
+            }
+            return Writer(host: host, role: .leader(members))
+        }
+    }
+
+    private func explanation(ofSplit writers: [Writer]) -> String {
+        let names = writers.map { "\($0.host)" }.joined(separator: " and ")
+        let areLeaders = writers.allSatisfy { if case .leader = $0.role { true } else { false } }
+        let finding = "\(names) each \(areLeaders ? "lead" : "accept writes")"
+        guard let unknown = writers.first(where: \.hasUnknownMembers) else {
+            return "\(finding): \(EnsembleView.splitAdvice)"
+        }
+        return
+            "\(finding), and may belong to one ensemble: the member list of \(unknown.host) cannot be "
+            + "read. Add conf to its 4lw.commands.whitelist, or name one ensemble at a time"
     }
 
     /// The names of the unreachable servers that are known not to be members.
@@ -160,7 +190,7 @@ extension MemberFacts {
         if let release { json.add("version", release) }
         if let reasonNotServing { json.add("reason", reasonNotServing) }
         if let waiting = now.waiting { json.add("waiting", waiting) }
-        if rivals.contains(name) { json.add("otherLeaders", rivals.filter { $0 != name }) }
+        if !rivals.isEmpty { json.add("otherLeaders", rivals) }
         json.endObject()
     }
 }

@@ -55,6 +55,27 @@ struct MemberLocator: Sendable {
         return members.count == 1 ? members[0].id : nil
     }
 
+    /// Whether a member is expected to serve clients at this address.
+    func hasMember(at host: Host) -> Bool {
+        configuration.members.flatMap(endpoints).contains { $0.host.isSame(as: host) }
+    }
+
+    /// Whether the two lists have a quorum address in common.
+    func sharesMember(with other: MemberLocator) -> Bool {
+        let others = other.quorumAddresses
+        return quorumAddresses.contains { own in others.contains { $0.isSame(as: own) } }
+    }
+
+    private var quorumAddresses: [Host] {
+        let isRemote = !source.isSocket && !HostAddresses.isLoopback(source.name)
+        return configuration.members.map { member in
+            let name = hostName(of: member)
+            return Host(
+                name: isRemote && HostAddresses.isLoopback(name) ? source.name : name,
+                port: member.addresses[0].quorumPort)
+        }
+    }
+
     private func hostName(of member: EnsembleConfiguration.Member) -> String {
         let host = member.addresses[0].host
         return HostText.isWildcard(canonical: host) && !source.isSocket ? source.name : host

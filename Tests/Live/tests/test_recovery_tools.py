@@ -222,10 +222,22 @@ class Salvage(DeploymentCase, ToolCase):
 
 
 class Advice(DeploymentCase, ToolCase):
-    def test_a_standalone_server_beside_a_leader_fails_the_status(self):
+    def test_unrelated_servers_pass_the_status(self):
+        *leaders, alone = self.hosts
+        for host in leaders:
+            host.configure([host], "standaloneEnabled=false", "4lw.commands.whitelist=srvr")
+        alone.configure([], "clientPort=2181")
+        self.start(*self.hosts)
+        states = self.lines("status", *(host.hosts for host in self.hosts))
+        self.assertEqual([("leader", None), ("leader", None), ("standalone", None)],
+                         [(each["mode"], each.get("otherLeaders")) for each in states])
+
+    def test_a_member_that_runs_standalone_fails_the_status(self):
         *pair, alone = self.hosts
         for host in pair:
-            host.configure(pair)
+            host.configure(self.hosts)
+            host.logs.mkdir()
+            (host.logs / "initialize").touch()
         alone.configure([], "clientPort=2181")
         self.start(*self.hosts)
         leader, _ = self.serving(*pair)
