@@ -47,7 +47,7 @@ public struct MemberGroup: Sendable {
     ///
     /// With ``MemberNames/id``, only one member at a time can have a given `id`. Like a ``Grant``,
     /// its ownership is confirmed through the leader, so `body` is cancelled before the session can
-    /// expire.
+    /// expire. A member that claims no exclusive role can pass `isExclusive: false` instead.
     ///
     /// - Parameters:
     ///   - id: nil lets the server assign a sequential id, such as `member-0000000007`.
@@ -60,9 +60,22 @@ public struct MemberGroup: Sendable {
         _ id: String? = nil, _ data: [UInt8] = [], whenTaken: PersistentNode.WhenTaken = .fail,
         @_inheritActorContext _ body: @escaping @Sendable (PersistentNode) async throws -> Result
     ) async throws -> Result {
+        try await withMembership(id, data, isExclusive: true, whenTaken: whenTaken, body)
+    }
+
+    /// Joins, runs `body`, and leaves, with or without an exclusive claim to the id.
+    ///
+    /// - Parameter isExclusive: pass false if the member only announces itself. `body` then keeps
+    ///   running through an outage, until the client learns that its session has expired. By then
+    ///   another process may have joined under the same id.
+    public func withMembership<Result: Sendable>(
+        _ id: String? = nil, _ data: [UInt8] = [], isExclusive: Bool,
+        whenTaken: PersistentNode.WhenTaken = .fail,
+        @_inheritActorContext _ body: @escaping @Sendable (PersistentNode) async throws -> Result
+    ) async throws -> Result {
         let (name, isSequential) = names.name(for: id)
         let naming: PersistentNode.Naming =
-            isSequential ? .sequential : names == .id ? .exclusive : .fixed
+            isSequential ? .sequential : names == .id && isExclusive ? .exclusive : .fixed
         return try await PersistentNode.withNode(
             zk, at: path.child(validating: name), names == .party ? Array((id ?? name).utf8) : data,
             naming: naming, whenTaken: whenTaken, parents: parents, body)
@@ -74,6 +87,16 @@ public struct MemberGroup: Sendable {
         @_inheritActorContext _ body: @escaping @Sendable (PersistentNode) async throws -> Result
     ) async throws -> Result {
         try await withMembership(id, Array(text.utf8), whenTaken: whenTaken, body)
+    }
+
+    /// Joins with text as the member's data, with or without an exclusive claim to the id.
+    public func withMembership<Result: Sendable>(
+        _ id: String? = nil, _ text: String, isExclusive: Bool,
+        whenTaken: PersistentNode.WhenTaken = .fail,
+        @_inheritActorContext _ body: @escaping @Sendable (PersistentNode) async throws -> Result
+    ) async throws -> Result {
+        try await withMembership(
+            id, Array(text.utf8), isExclusive: isExclusive, whenTaken: whenTaken, body)
     }
 
     /// The current members in the order in which they joined, or by path where one transaction
