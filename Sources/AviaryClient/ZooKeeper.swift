@@ -198,7 +198,8 @@ public final class ZooKeeper: Sendable {
     public func submit<Reply>(
         _ request: Request<Reply>, timeout: Duration? = nil
     ) -> Pending<Reply> {
-        driver.submit(request, timeout: timeout)
+        confirmations.prepare(for: request.operation)
+        return driver.submit(request, timeout: timeout)
     }
 
     /// Like `ask`, for a request that changes no data and is therefore safe to repeat.
@@ -212,7 +213,7 @@ public final class ZooKeeper: Sendable {
         #if Tracing
             try await traced(request)
         #else
-            try await driver.submit(request, timeout: nil).value
+            try await submit(request).value
         #endif
     }
 }

@@ -41,6 +41,15 @@ extension Channel {
         return Int(count)
     }
 
+    /// The bytes written to a socket's channel that the peer has not acknowledged; nil for other
+    /// channels. Call on the event loop.
+    package var undeliveredByteCount: Int? {
+        guard self is any SocketOptionProvider,
+            let buffered = try? syncOptions?.getOption(.bufferedWritableBytes)
+        else { return nil }
+        return buffered + unacknowledgedByteCount
+    }
+
     /// Makes every close send a TCP reset, including the implicit close when the process exits.
     @discardableResult
     package func resetOnClose() -> EventLoopFuture<Void> {

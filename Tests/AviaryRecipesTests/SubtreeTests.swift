@@ -44,13 +44,36 @@ struct SubtreeTests {
         }
     }
 
-    @Test func `a cache loads with one request for each parent`() async throws {
+    @Test func `a cache loads with two requests for each parent, and none for a leaf`() async throws
+    {
         try await withTree { zk, tap in
             try await TreeCache.withCache(zk, of: "/a") { cache in
                 #expect(cache.snapshot.nodes.count == 4)
                 let reads = tap.counts.requests.filter { $0 != .addWatch && $0 != .sync }
-                #expect(reads == [.getData, .getData, .listWithStatAndData, .listWithStatAndData])
+                #expect(
+                    reads == [.getData, .getData] + repeatElement(.listWithStatAndData, count: 4))
             }
+        }
+    }
+
+    @Test func `a cache reads large children one by one, and a holder still lists them at once`()
+        async throws
+    {
+        try await withTree { zk, tap in
+            let data = [UInt8](repeating: 0, count: 100_000)
+            for number in 0..<3 { try await zk.create("/a/c/\(number)", data) }
+            #expect(try await zk.supports(.listWithStatAndData))
+            tap.reset()
+            #expect(
+                try await MemberGroup(zk, at: "/a/c").members().map(\.data) == [data, data, data])
+            #expect(
+                tap.counts.requests == [
+                    .exists, .listWithStatAndData, .getData, .getData, .getData,
+                ])
+            let held = zk.hold(try await zk.create("/lock", mode: .ephemeral))
+            #expect(try await zk.getChildrenWithData("/a/c").count == 3)
+            #expect(tap.counts.requests.last == .listWithStatAndData)
+            _ = try await held.confirm()
         }
     }
 

@@ -28,7 +28,15 @@ struct RecipePeer {
             say(recipes.keys.sorted().joined(separator: " "))
             return
         }
-        try await ZooKeeper.withSession(arguments[1]) { zk in
+        var configuration = ClientConfiguration()
+        #if TLS
+            if let ca = getenv("AVIARY_CA"), let certificate = getenv("AVIARY_CERT") {
+                configuration.tls = ClientTLS(
+                    authorities: .file(String(cString: ca)),
+                    identity: .file(String(cString: certificate)))
+            }
+        #endif
+        try await ZooKeeper.withSession(arguments[1], configuration: configuration) { zk in
             let peer = RecipePeer(
                 zk: zk, path: Path(arguments[3]), words: Array(arguments.dropFirst(4)))
             try await recipe(peer)()
@@ -41,6 +49,7 @@ struct RecipePeer {
         "close": { $0.closeBarrier }, "open": { $0.openBarrier },
         "double": { $0.doubleBarrier }, "put": { $0.put }, "take": { $0.take },
         "work": { $0.work }, "count": { $0.count }, "handover": { $0.handover },
+        "announce": { $0.announce }, "transfer": { $0.transfer },
     ]
 
     private func word(_ index: Int) -> String { index < words.count ? words[index] : "" }
@@ -60,6 +69,31 @@ struct RecipePeer {
         try await group.withMembership(word(1), word(2)) { _ in
             say("in")
             _ = readLine()
+        }
+    }
+
+    /// ID exclusive|shared: is a member until the group has a node named `end`.
+    private func announce() async throws {
+        do {
+            try await group.withMembership(word(0), "", isExclusive: word(1) == "exclusive") { _ in
+                say("in")
+                defer { say("out") }
+                for try await members in group.changes
+                where members.contains(where: { $0.id == "end" }) {
+                    return
+                }
+            }
+        } catch RecipeError.lockLost {
+            say("lost")
+        }
+    }
+
+    /// KIND: moves the data of all children while it holds a lock, and prints the number of bytes.
+    private func transfer() async throws {
+        let kind = Transfer.Kind(rawValue: word(0)) ?? .cache
+        try await Lock(zk, at: "/lock").withLock { _ in
+            say(try await Transfer(zk: zk, path: path).run(kind))
+            say(zk.state == .connected ? "same connection" : "reconnected")
         }
     }
 

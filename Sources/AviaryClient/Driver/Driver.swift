@@ -1,4 +1,5 @@
 import AviaryKerberos
+import AviarySockets
 import AviaryWire
 import Logging
 import NIOCore
@@ -110,15 +111,15 @@ final class Driver: Sendable {
         let sequence = enter { session in
             session.submit(
                 request.operation, isAbsolute: request.isAbsolute, ticket: cell, watch: watch,
-                timeout: timeout, at: .now())
+                timeout: timeout, pacing: request.pacing, at: .now())
         }
         return Pending(cell: cell, sequence: sequence, driver: self)
     }
 
-    /// Submits requests as a batch: they are sent consecutively on the same connection.
+    /// Submits requests as a batch: they are sent in order, on the same connection.
     func submit<First, Other>(
         _ first: Request<First>, followedBy others: [Request<Other>], timeout: Duration? = nil,
-        isUrgent: Bool = false
+        pacing: Pacing = .ordinary
     ) -> (Pending<First>, [Pending<Other>]) {
         let firstCell = ReplyCell(first, watch: nil)
         let cells = others.map { ReplyCell($0, watch: nil) }
@@ -126,10 +127,10 @@ final class Driver: Sendable {
         let number = enter { session in
             let now = NIODeadline.now()
             let number = session.submit(
-                first.operation, ticket: firstCell, timeout: timeout, at: now)
-            if isUrgent { session.markUrgent(number, at: now) }
+                first.operation, ticket: firstCell, timeout: timeout, pacing: pacing, at: now)
             for (other, cell) in zip(others, cells) {
-                _ = session.submit(other.operation, ticket: cell, timeout: timeout, at: now)
+                _ = session.submit(
+                    other.operation, ticket: cell, timeout: timeout, pacing: pacing, at: now)
             }
             return number
         }
@@ -298,8 +299,13 @@ extension Driver {
     }
 
     private func timerFired(_ deadline: NIODeadline) {
+        let uploading = state.withLock { $0.session.uploadDeadline == nil ? nil : $0.channel }
+        let undelivered = uploading?.undeliveredByteCount
         state.withLock { state in
             if state.timerDeadline == deadline { state.timerDeadline = nil }
+            if let undelivered {
+                state.session.measureUpload(undeliveredBytes: undelivered, at: .now())
+            }
             state.session.timePassed(at: .now())
         }
         pump()

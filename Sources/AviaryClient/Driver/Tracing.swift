@@ -13,7 +13,7 @@
             span.attributes["db.system.name"] = "zookeeper"
             span.attributes["db.operation.name"] = operation
             if let path = request.operation.path { span.attributes["zookeeper.path"] = "\(path)" }
-            let result = await driver.submit(request, timeout: nil).result(isolation: #isolation)
+            let result = await submit(request).result(isolation: #isolation)
             if let server = connectedServer { span.attributes["server.address"] = server }
             if case .failure(let error) = result {
                 span.attributes["error.type"] = error.kind

@@ -1,4 +1,5 @@
 import AviaryWire
+import NIOCore
 import Synchronization
 
 /// A node through which this session owns something, such as a lock, leadership or a membership.
@@ -26,7 +27,8 @@ public final class HeldNode: Sendable {
     ///
     /// One check covers all nodes that the session holds, and concurrent callers share its result.
     /// If the server does not respond for an eighth of the session timeout meanwhile, the client
-    /// switches to another server, if there is one.
+    /// switches to another server, if there is one. The check overtakes requests that the client
+    /// has not sent yet.
     ///
     /// - Parameter after: allows reusing a completed check that was sent after this instant. A
     ///   caller that holds several nodes passes each node's latest confirmation, so that one check
@@ -54,6 +56,9 @@ extension ZooKeeper {
     public func hold(_ node: CreatedNode) -> HeldNode {
         HeldNode(node, confirmations)
     }
+
+    /// Whether the session has a ``HeldNode``.
+    package var isHolding: Bool { driver.state.withLock { $0.session.isHolding } }
 }
 
 /// Confirms all nodes that a session holds with a single sync.
@@ -93,6 +98,7 @@ final class Confirmations: Sendable {
         state.withLock { state in
             state.lastNumber += 1
             state.held[state.lastNumber] = path
+            driver.state.withLock { $0.session.isHolding = true }
             return state.lastNumber
         }
     }
@@ -100,7 +106,20 @@ final class Confirmations: Sendable {
     func remove(_ number: UInt64) {
         state.withLock { state in
             state.held[number] = nil
-            if state.held.isEmpty { state.probe = nil }
+            guard state.held.isEmpty else { return }
+            state.probe = nil
+            driver.state.withLock { $0.session.isHolding = false }
+        }
+    }
+
+    /// Starts a check ahead of a large request, unless one is recent. No check can overtake that
+    /// request once it is being sent, so it should start with a fresh confirmation.
+    func prepare(for operation: Operation) {
+        guard operation.byteCount >= SendWindow.initial.requestBytes else { return }
+        let recent = Duration(driver.state.withLock { $0.session.confirmationDelay }) / 8
+        state.withLock { state in
+            guard let number = state.held.keys.max() else { return }
+            _ = probe(about: number, after: .now - recent, in: &state)
         }
     }
 
@@ -112,21 +131,23 @@ final class Confirmations: Sendable {
     func probe(
         about number: UInt64, after: ContinuousClock.Instant?
     ) -> (Pending<ContinuousClock.Instant>, Pending<Stat?>) {
-        state.withLock { state in
-            if let probe = state.probe,
-                let node = probe.answer(about: number, after: after)
-            {
-                return (probe.sync, node)
-            }
-            let held = Array(state.held)
-            let (sync, nodes) = driver.submit(
-                .syncTime(), followedBy: held.map { .exists($0.value) }, isUrgent: true)
-            let answers = Dictionary(uniqueKeysWithValues: zip(held.map(\.key), nodes))
-            state.probe = SyncProbe(sync: sync, nodes: answers)
-            guard let node = answers[number] else {
-                preconditionFailure("a node is counted as long as it is held")
-            }
-            return (sync, node)
+        state.withLock { probe(about: number, after: after, in: &$0) }
+    }
+
+    private func probe(
+        about number: UInt64, after: ContinuousClock.Instant?, in state: inout State
+    ) -> (Pending<ContinuousClock.Instant>, Pending<Stat?>) {
+        if let probe = state.probe, let node = probe.answer(about: number, after: after) {
+            return (probe.sync, node)
         }
+        let held = Array(state.held)
+        let (sync, nodes) = driver.submit(
+            .syncTime(), followedBy: held.map { .exists($0.value) }, pacing: .urgent)
+        let answers = Dictionary(uniqueKeysWithValues: zip(held.map(\.key), nodes))
+        state.probe = SyncProbe(sync: sync, nodes: answers)
+        guard let node = answers[number] else {
+            preconditionFailure("a node is counted as long as it is held")
+        }
+        return (sync, node)
     }
 }

@@ -43,7 +43,7 @@ extension Request where Reply == Void {
 extension Request where Reply == ListReply {
     /// Lists the children with their stats, and optionally their data.
     ///
-    /// Fails with `noAuth` if any child is unreadable, and with `marshallingError` if the reply is
+    /// Fails with `noAuth` if any child is unreadable, and with `badArguments` if the reply is
     /// too large for the server.
     package static func listChildren(_ path: Path, withData: Bool) -> Request {
         let details = ListRequest.Details(stats: true, data: withData)

@@ -15,6 +15,7 @@ public struct Request<Reply: Sendable>: Sendable {
     /// Whether the watch keeps a node's first event, and so its zxid, when it coalesces consecutive
     /// data changes. Otherwise only the last zxid is kept.
     package var keepsFirstZxid = false
+    package var pacing = Pacing.ordinary
 
     init(
         _ operation: Operation, isAbsolute: Bool = false, expectedError: ZooKeeperError? = nil,

@@ -72,10 +72,11 @@ extension ClientSession {
         }
         if wasConnected {
             if isKnownToQuorum { cutOffSince = now }
-            urgent = nil
+            wasUploadAbandoned = failure == .silent && isUploading
+            (urgentSince, window, upload) = (nil, SendWindow(), UploadProgress())
             enter(.suspended)
             if failure != .silent {
-                let written = sent.lazy.filter { [takenThrough] in $0.sequence <= takenThrough }
+                let written = sent.lazy.filter { [takenThrough] in $0.position <= takenThrough }
                 requestLimit.connectionLost(longestUnanswered: written.map(\.byteCount).max() ?? 0)
             }
             // Fail queued requests too, so that no later request overtakes a failed one.
@@ -134,8 +135,7 @@ extension ClientSession {
         for piece in watches.rearming(after: lastZxid, pieceBytes: pieceBytes) {
             send(.setWatches(piece.request), purpose: .rearming(piece.persistent), at: now)
         }
-        queuedBytes = 0
-        while let request = queued.popFirst() { send(request, at: now) }
+        sendQueued(at: now)
     }
 
     mutating func ping(at now: NIODeadline) {

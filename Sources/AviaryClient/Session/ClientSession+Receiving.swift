@@ -22,6 +22,7 @@ extension ClientSession {
             lose(.unreadable, blame: replyComplaint(in: bytes, from: offset), at: now)
             return bytes.byteCount
         }
+        sendQueued(at: now)
         return offset
     }
 
@@ -65,15 +66,20 @@ extension ClientSession {
         // Replies arrive in request order. On a mismatch the request stays in `sent`, so that it
         // fails with the connection.
         guard let request = sent.first, request.xid == header.xid,
-            let sentAt = departure(of: request.sequence)
+            let sentAt = departure(of: request.position)
         else { throw .unknownType(header.xid) }
         sent.removeFirst()
         requestLimit.answered(byteCount: request.byteCount)
         let hasAdvanced = header.zxid > lastZxid
         if hasAdvanced { lastZxid = header.zxid }
-        if request.sequence >= urgent?.sequence ?? .max { urgent = nil }
+        window.answered(
+            request.load, sentAt: request.writtenAt, at: now, interval: confirmationDelay)
+        upload = UploadProgress()
         switch request.purpose {
         case .request: answer(request, header, body, sentAt, at: now)
+        case .urgent:
+            urgentSince = nil
+            answer(request, header, body, sentAt, at: now)
         case .removing(let kind, let path):
             // End the local watches regardless of the server's reply.
             for entry in watches.removeAll(kind, at: path) {

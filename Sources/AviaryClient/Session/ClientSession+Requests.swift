@@ -2,7 +2,7 @@ import AviaryWire
 import DequeModule
 package import NIOCore
 
-/// A request that waits for a connection.
+/// A request that waits for a connection, or for room in the send window.
 struct QueuedRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var sequence: UInt64
     var operation: Operation
@@ -10,6 +10,7 @@ struct QueuedRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var watch: NewWatch<Watcher>?
     var deadline: NIODeadline?
     var queuedAt: NIODeadline
+    var pacing: Pacing
 }
 
 /// A request that awaits its reply. Replies arrive in request order.
@@ -26,6 +27,8 @@ struct SentRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
         case features
         case closing
         case sasl
+        /// A request that confirms a lock. It cannot be cancelled.
+        case urgent
 
         init(_ operation: Operation) {
             if case .removeWatches(let request) = operation,
@@ -40,7 +43,13 @@ struct SentRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
         }
     }
 
+    /// Internal and urgent requests repeat their predecessor's number, which keeps the requests
+    /// sorted for binary search.
     var sequence: UInt64
+    /// The request's number in the order of sending.
+    var position: UInt64
+    var writtenAt: NIODeadline
+    var load = SendWindow.Load()
     var xid: Int32
     var opCode: OpCode
     var byteCount: Int
@@ -52,7 +61,7 @@ struct SentRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var deadline: NIODeadline?
 }
 
-/// The send time of a batch of requests, up to and including a sequence number.
+/// The send time of a batch of requests, up to and including a position.
 struct Departure: Sendable {
     var through: UInt64
     var time: ContinuousClock.Instant
@@ -84,17 +93,18 @@ extension ClientSession {
     typealias Queued = QueuedRequest<Ticket, Watcher>
     typealias Sent = SentRequest<Ticket, Watcher>
 
-    /// Accepts a request. Requests are sent in call order.
+    /// Accepts a request. Requests are sent in call order, except for urgent ones.
     ///
     /// - Parameter isAbsolute: whether the path bypasses the chroot.
     /// - Returns: its sequence number, for `cancel`.
     package mutating func submit(
         _ operation: Operation, isAbsolute: Bool = false, ticket: Ticket,
-        watch: NewWatch<Watcher>? = nil, timeout: TimeAmount? = nil, at now: NIODeadline
+        watch: NewWatch<Watcher>? = nil, timeout: TimeAmount? = nil, pacing: Pacing = .ordinary,
+        at now: NIODeadline
     ) -> UInt64 {
         let sequence = nextSequence
         nextSequence += 1
-        if let (code, detail) = refusal(of: operation) {
+        if let (code, detail) = refusal(of: operation, pacing) {
             effects.append(.fail(ticket, code, .notDone, detail: detail))
             return sequence
         }
@@ -109,9 +119,12 @@ extension ClientSession {
         if let path = full.path { watch?.path = path }
         let request = Queued(
             sequence: sequence, operation: full, ticket: ticket, watch: watch, deadline: deadline,
-            queuedAt: now)
-        if phase == .connected {
+            queuedAt: now, pacing: pacing)
+        if pacing == .urgent { urgentSince = urgentSince ?? now }
+        if phase == .connected, !hasQueuedRequests, window.hasRoom(isHolding: isHolding) {
             send(request, at: now)
+        } else if pacing == .urgent {
+            queuedUrgent.append(request)
         } else {
             queuedBytes += full.byteCount
             queued.append(request)
@@ -119,9 +132,11 @@ extension ClientSession {
         return sequence
     }
 
-    private func refusal(of operation: Operation) -> (ClientError.Code, String?)? {
+    private func refusal(of operation: Operation, _ pacing: Pacing) -> (ClientError.Code, String?)?
+    {
         if case .ended(let reason) = phase { return (reason, endingDetail) }
         if closeDeadline != nil { return (.closed, nil) }
+        if pacing == .urgent { return nil }
         guard outstanding < settings.configuration.maximumOutstanding,
             queuedBytes + outbox.readableBytes <= settings.configuration.maximumQueuedBytes
         else { return (.queueFull, nil) }
@@ -135,20 +150,28 @@ extension ClientSession {
 
     mutating func withdraw(_ sequence: UInt64, _ code: ClientError.Code) {
         if let index = index(of: sequence, in: sent, by: \.sequence) {
-            guard let ticket = sent[index].ticket else { return }
-            sent[index].ticket = nil
-            let outcome: ClientError.Outcome = sent[index].opCode.changesData ? .unknown : .notDone
-            effects.append(.fail(ticket, code, outcome, detail: nil))
+            if sent[index].purpose != .urgent { abandonSent(at: index, code) }
         } else if let index = index(of: sequence, in: queued, by: \.sequence) {
             let request = queued.remove(at: index)
             queuedBytes -= request.operation.byteCount
-            let detail = code == .timedOut ? unreachability : nil
-            effects.append(.fail(request.ticket, code, .notDone, detail: detail))
+            fail(request, code)
         } else if let index = sentCredentials.firstIndex(where: { $0.sequence == sequence }) {
             guard let ticket = sentCredentials[index].ticket else { return }
             sentCredentials[index].ticket = nil
             effects.append(.fail(ticket, code, .notDone, detail: nil))
         }
+    }
+
+    /// Fails a sent request. Its reply is ignored.
+    mutating func abandonSent(at index: Int, _ code: ClientError.Code) {
+        guard let ticket = sent[index].ticket.take() else { return }
+        let outcome: ClientError.Outcome = sent[index].opCode.changesData ? .unknown : .notDone
+        effects.append(.fail(ticket, code, outcome, detail: nil))
+    }
+
+    mutating func fail(_ request: Queued, _ code: ClientError.Code) {
+        let detail = code == .timedOut && phase != .connected ? unreachability : nil
+        effects.append(.fail(request.ticket, code, .notDone, detail: detail))
     }
 
     private func index<Requests: RandomAccessCollection<Element>, Element>(
@@ -168,7 +191,7 @@ extension ClientSession {
     /// `time` comes from a clock that keeps running during system sleep, because the servers'
     /// session timers keep running too.
     package mutating func takeOutbox(at time: ContinuousClock.Instant) -> ByteBuffer {
-        takenThrough = sent.last?.sequence ?? takenThrough
+        takenThrough = lastPosition
         if departures.last.map({ $0.through < takenThrough }) ?? true {
             departures.append(Departure(through: takenThrough, time: time))
         }
@@ -177,10 +200,9 @@ extension ClientSession {
         return taken
     }
 
-    /// The send time of the request being answered; nil if it was never sent. For internal requests
-    /// the time may be earlier than the actual send.
-    mutating func departure(of sequence: UInt64) -> ContinuousClock.Instant? {
-        while let first = departures.first, first.through < sequence { departures.removeFirst() }
+    /// The send time of the request being answered; nil if it was never sent.
+    mutating func departure(of position: UInt64) -> ContinuousClock.Instant? {
+        while let first = departures.first, first.through < position { departures.removeFirst() }
         return departures.first?.time
     }
 }
@@ -209,10 +231,21 @@ extension ClientSession {
         if let watch = request.watch {
             watches.beginAdding(watch.registration.kind, at: watch.path)
         }
+        var load = SendWindow.Load(requestBytes: byteCount)
+        switch request.pacing {
+        case .ordinary: load.unsizedReplies = request.operation.mayHaveLargeReply ? 1 : 0
+        case .expecting(let replyBytes): load.replyBytes = replyBytes
+        case .urgent: load = SendWindow.Load()
+        }
+        window.sent(load, at: now, interval: confirmationDelay)
+        lastPosition += 1
+        let isUrgent = request.pacing == .urgent
         sent.append(
             Sent(
-                sequence: request.sequence, xid: xid, opCode: request.operation.opCode,
-                byteCount: byteCount, purpose: Sent.Purpose(request.operation),
+                sequence: isUrgent ? sent.last?.sequence ?? 0 : request.sequence,
+                position: lastPosition, writtenAt: now, load: load, xid: xid,
+                opCode: request.operation.opCode, byteCount: byteCount,
+                purpose: isUrgent ? .urgent : Sent.Purpose(request.operation),
                 ticket: request.ticket, watch: request.watch, deadline: request.deadline))
         if let watch = request.watch, watch.registration.kind == .data {
             restoreRecursiveWatch(at: watch.path, at: now)
@@ -232,10 +265,11 @@ extension ClientSession {
     mutating func send(_ operation: Operation, purpose: Sent.Purpose, at now: NIODeadline) {
         xid = xid == .max ? 1 : xid + 1
         let byteCount = write(operation, xid: xid, at: now)
+        lastPosition += 1
         sent.append(
             Sent(
-                // Reuse the last sequence number, which keeps `sent` sorted for binary search.
-                sequence: sent.last?.sequence ?? 0, xid: xid, opCode: operation.opCode,
+                sequence: sent.last?.sequence ?? 0, position: lastPosition, writtenAt: now,
+                xid: xid, opCode: operation.opCode,
                 byteCount: byteCount, purpose: purpose))
     }
 
@@ -267,7 +301,7 @@ extension ClientSession {
         while let request = sent.popFirst() {
             let detail = blame.take()
             guard let ticket = request.ticket else { continue }
-            let wasTaken = request.sequence <= takenThrough
+            let wasTaken = request.position <= takenThrough
             let outcome: ClientError.Outcome =
                 request.opCode.changesData && wasTaken ? .unknown : .notDone
             effects.append(.fail(ticket, code, outcome, detail: detail))
@@ -280,7 +314,7 @@ extension ClientSession {
 
     mutating func failQueued(_ code: ClientError.Code, detail: String? = nil) {
         queuedBytes = 0
-        while let request = queued.popFirst() {
+        while let request = queuedUrgent.popFirst() ?? queued.popFirst() {
             effects.append(.fail(request.ticket, code, .notDone, detail: detail))
         }
     }

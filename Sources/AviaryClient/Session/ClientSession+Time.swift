@@ -10,13 +10,11 @@ extension ClientSession {
     /// session timeout and is considered lost after half the timeout. While a confirmation is
     /// outstanding, the client must therefore switch servers well before `readLimit`.
     private var silenceDeadline: NIODeadline {
-        guard let urgent, !sent.isEmpty, hosts.targetCount > 1 else { return lastHeard + readLimit }
-        let limit = TimeAmount.nanoseconds(negotiatedTimeout.nanoseconds / 8)
-        return min(lastHeard + readLimit, max(lastHeard, urgent.since) + limit)
-    }
-
-    mutating func markUrgent(_ sequence: UInt64, at now: NIODeadline) {
-        urgent = urgent ?? (sequence, now)
+        guard let urgentSince, let oldest = sent.first, hosts.targetCount > 1,
+            !(wasUploadAbandoned && isUploading)
+        else { return lastHeard + readLimit }
+        let waitingSince = max(lastHeard, urgentSince, oldest.writtenAt, upload.advancedAt)
+        return min(lastHeard + readLimit, waitingSince + confirmationDelay)
     }
 
     /// The timeout of a connection attempt, including the handshake.
@@ -62,6 +60,7 @@ extension ClientSession {
         case .connected:
             consider(lastSent + pingInterval)
             consider(silenceDeadline)
+            consider(uploadDeadline)
             consider(closeDeadline)
             consider(probing?.deadline)
         }
@@ -94,6 +93,7 @@ extension ClientSession {
             lose(.silent, at: now)
         } else {
             if now >= lastSent + pingInterval { ping(at: now) }
+            upload.measuredAt = now
             probeIfDue(at: now)
         }
     }
@@ -101,23 +101,23 @@ extension ClientSession {
     private mutating func timeOutRequests(at now: NIODeadline) {
         guard let requestDeadline, now >= requestDeadline else { return }
         var earliest: NIODeadline?
-        var overdue: [UInt64] = []
-        func look(_ deadline: NIODeadline?, _ sequence: UInt64) {
-            guard let deadline else { return }
-            if deadline <= now {
-                overdue.append(sequence)
-            } else {
-                earliest = earliest.map { min($0, deadline) } ?? deadline
-            }
+        func isOverdue(_ deadline: NIODeadline?) -> Bool {
+            guard let deadline else { return false }
+            if deadline > now { earliest = earliest.map { min($0, deadline) } ?? deadline }
+            return deadline <= now
         }
-        for request in sent where request.ticket != nil {
-            look(request.deadline, request.sequence)
+        for index in sent.indices where sent[index].ticket != nil && isOverdue(sent[index].deadline)
+        {
+            abandonSent(at: index, .timedOut)
         }
-        for request in sentCredentials where request.ticket != nil {
-            look(request.deadline, request.sequence)
+        for request in sentCredentials where request.ticket != nil && isOverdue(request.deadline) {
+            withdraw(request.sequence, .timedOut)
         }
-        for request in queued { look(request.deadline, request.sequence) }
+        for request in queuedUrgent where isOverdue(request.deadline) { fail(request, .timedOut) }
+        queuedUrgent.removeAll { isOverdue($0.deadline) }
+        for request in queued where isOverdue(request.deadline) {
+            withdraw(request.sequence, .timedOut)
+        }
         self.requestDeadline = earliest
-        for sequence in overdue { withdraw(sequence, .timedOut) }
     }
 }

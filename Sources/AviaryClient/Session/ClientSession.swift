@@ -64,18 +64,27 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var closeDeadline: NIODeadline?
     /// A lower bound on the deadlines of all requests.
     var requestDeadline: NIODeadline?
-    /// The oldest unanswered request that confirms a lock, and when it was submitted.
-    var urgent: (sequence: UInt64, since: NIODeadline)?
+    /// When the oldest unanswered request that confirms a lock was submitted.
+    var urgentSince: NIODeadline?
+    /// Whether the session holds a node that it must confirm in time.
+    package var isHolding = false
+    var window = SendWindow()
+    var upload = UploadProgress()
+    /// Whether the previous server was abandoned as silent during an upload. A proxy or the
+    /// platform may hide an upload's progress, so this connection's uploads get the whole read timeout.
+    var wasUploadAbandoned = false
 
     var nextSequence: UInt64 = 1
-    /// The sequence number of the last request passed to the driver. Later requests have not been
-    /// sent.
+    /// The `position` of the last request written to the outbox.
+    var lastPosition: UInt64 = 0
+    /// The `position` of the last request passed to the driver. Later requests have not been sent.
     var takenThrough: UInt64 = 0
     /// The send times of unanswered requests, preceded by the send time of the last answered
     /// request.
     var departures: Deque<Departure> = []
     var xid: Int32 = 0
     var queued: Deque<QueuedRequest<Ticket, Watcher>> = []
+    var queuedUrgent: Deque<QueuedRequest<Ticket, Watcher>> = []
     var queuedBytes = 0
     var requestLimit: RequestLimit
     var sent: Deque<SentRequest<Ticket, Watcher>> = []
@@ -124,7 +133,9 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     package var connectedHost: Host? { state.isConnected ? hosts.current : nil }
 
     /// The number of requests that are queued or awaiting a reply.
-    package var outstanding: Int { queued.count + sent.count + sentCredentials.count }
+    package var outstanding: Int {
+        queued.count + queuedUrgent.count + sent.count + sentCredentials.count
+    }
 
     package mutating func start(at now: NIODeadline) {
         guard phase == .idle else { return }
@@ -138,6 +149,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
         case .ended: return
         case .connected:
             closeDeadline = now + settings.closingLimit
+            sendQueued(at: now)
             send(.closeSession, purpose: .closing, at: now)
         case .idle, .waiting, .connecting, .handshaking, .authenticating: end(.closed)
         }

@@ -170,14 +170,17 @@ struct TreeCopy {
 extension TreeCopy {
     private mutating func readAll() async throws(ClientError) -> [CachedNode] {
         var denied: Set<Path> = []
-        var found = extent == .children ? [] : try await zk.readNodes([root], scope: .background)
-        var parents = extent == .children ? [root] : found.parents
+        var found =
+            extent == .children
+            ? try await zk.childNodes(of: [root], scope: .background) { skip($0, into: &denied) }
+            : try await zk.readNodes([root], scope: .background)
+        var parents = extent == .children ? [] : found.parents
         while !parents.isEmpty {
-            let level = try await zk.childNodes(of: parents, scope: .background) {
+            let level = try await zk.childNodes(of: parents, .background) {
                 skip($0, into: &denied)
             }
             found += level
-            parents = extent == .children ? [] : level.parents
+            parents = level.parents
         }
         setUnreadable(denied)
         return found
@@ -218,6 +221,10 @@ extension TreeCopy {
 }
 
 extension [CachedNode] {
-    /// The paths of the nodes that have children.
-    fileprivate var parents: [Path] { filter { $0.stat.numChildren > 0 }.map(\.path) }
+    /// The nodes that have children, with the sizes of their listings.
+    fileprivate var parents: [SizedPath] {
+        filter { $0.stat.numChildren > 0 }.map {
+            SizedPath(path: $0.path, replyBytes: $0.stat.listingReplyBytes)
+        }
+    }
 }

@@ -63,7 +63,8 @@ extension ZooKeeper {
                 // Finish each level before starting the next, so that a child's delete, even if it
                 // is retried, always precedes its parent's.
                 for level in levels.reversed() {
-                    _ = try await pipeline(level, .request, request: { .delete($0) })
+                    let targets = level.map { SizedPath(path: $0) }
+                    _ = try await pipeline(targets, .request, request: { .delete($0) })
                 }
                 return
             } catch {

@@ -1,0 +1,80 @@
+import NIOCore
+
+/// Limits a connection's requests in flight to what its link carries in a short time.
+///
+/// Replies come in request order, so the confirmation of a lock waits for everything that was sent
+/// before it. Requests beyond the window stay in the client's queue, where a confirmation can
+/// overtake them. The window starts small and grows by each prompt reply, so it doubles with every
+/// round trip until the link is the limit. See decision 0033.
+struct SendWindow: Sendable {
+    /// The traffic of one request or of several. A link can be fast in one direction only, so each
+    /// field has its own limit.
+    struct Load: Hashable, Sendable {
+        var requestBytes = 0
+        /// The bytes of the replies whose size the caller has announced.
+        var replyBytes = 0
+        /// The number of replies that may be large, and whose size is unknown.
+        var unsizedReplies = 0
+
+        fileprivate mutating func add(_ other: Load, times factor: Int = 1) {
+            requestBytes += factor * other.requestBytes
+            replyBytes += factor * other.replyBytes
+            unsizedReplies += factor * other.unsizedReplies
+        }
+    }
+
+    /// The window of an idle connection.
+    static let initial = Load(requestBytes: 64 << 10, replyBytes: 64 << 10, unsizedReplies: 2)
+
+    private var inFlight = Load()
+    /// The load that was answered promptly in the current interval, and in the one before it.
+    private var delivered = (current: Load(), previous: Load())
+    private var intervalEnd = NIODeadline.distantPast
+
+    /// Whether another request of any size may be sent.
+    ///
+    /// - Parameter isHolding: whether the session has a lock to confirm. Otherwise only announced
+    ///   replies are limited, so that loading a cache cannot delay the grant of a lock.
+    func hasRoom(isHolding: Bool) -> Bool {
+        hasRoom { $0.replyBytes }
+            && (!isHolding || hasRoom { $0.requestBytes } && hasRoom { $0.unsizedReplies })
+    }
+
+    private func hasRoom(_ field: (Load) -> Int) -> Bool {
+        let earned = max(field(delivered.current), field(delivered.previous))
+        return field(inFlight) < field(Self.initial) + earned
+    }
+
+    /// - Parameter interval: the queueing delay that the window aims to stay below.
+    mutating func sent(_ load: Load, at now: NIODeadline, interval: TimeAmount) {
+        advance(to: now, interval: interval)
+        inFlight.add(load)
+    }
+
+    mutating func answered(
+        _ load: Load, sentAt: NIODeadline, at now: NIODeadline, interval: TimeAmount
+    ) {
+        advance(to: now, interval: interval)
+        inFlight.add(load, times: -1)
+        if now - sentAt <= interval { delivered.current.add(load) }
+    }
+
+    private mutating func advance(to now: NIODeadline, interval: TimeAmount) {
+        guard now >= intervalEnd else { return }
+        delivered = (Load(), now < intervalEnd + interval ? delivered.current : Load())
+        intervalEnd = now + interval
+    }
+}
+
+extension Operation {
+    /// Whether the size of the reply depends on the tree.
+    var mayHaveLargeReply: Bool {
+        switch self {
+        case .getData, .getChildren, .getChildren2, .multiRead, .list, .getEphemerals: true
+        case .create, .delete, .exists, .setData, .getACL, .setACL, .sync, .multi, .reconfig,
+            .checkWatches, .removeWatches, .addWatch, .getAllChildrenNumber, .whoAmI,
+            .removeRecursive, .auth, .setWatches, .sasl, .ping, .closeSession:
+            false
+        }
+    }
+}
