@@ -40,6 +40,8 @@ package enum ConnectionEnd: Hashable, Sendable {
     case tls
     /// A request's length, in bytes, is out of bounds.
     case lengthOutOfBounds(Int32, limit: Int)
+    /// A multiRead in Keeper's dialect, which has its own size limit, is too long.
+    case longMultiRead(Int32, limit: Int)
     case malformed(WireError)
     case unknownRequest(Int32)
     case largeRequests(limit: Int)

@@ -84,6 +84,10 @@ package struct StepEffects: ~Copyable, Sendable {
         case loginFailed(LoginAttempt, isThrottled: Bool)
         /// The reply would have exceeded the limit, in bytes.
         case multiReadRefused(RemoteAddress, limit: Int)
+        /// The members that keep Keeper's extensions off; empty once they are announced again.
+        case extensionsBlocked(by: [ServerID])
+        /// `ServerCore.storedSupporters` has changed, and is to be written to disk.
+        case supportersChanged
         /// A client's token waits to be checked; see `ServerCore.kerberosCheck`.
         case kerberosToken(ConnectionID)
         /// A change for the audit log.

@@ -101,10 +101,12 @@ package struct ServerCore: ~Copyable, Sendable {
 
     /// - Parameters:
     ///   - tree: the recovered tree; its sessions restart their timeouts.
+    ///   - storedSupporters: the members known to support Keeper's extensions at the last stop.
     ///   - randomSeed: for the hash of watched paths and the snapshot schedule.
     package init(
         settings: ServerSettings, tree: consuming DataTree, authentication: Authentication,
-        standing: Standing = .standalone, randomSeed: UInt64, at now: Now
+        standing: Standing = .standalone, storedSupporters: [ServerID] = [], randomSeed: UInt64,
+        at now: Now
     ) {
         self.settings = settings
         self.now = now
@@ -114,7 +116,7 @@ package struct ServerCore: ~Copyable, Sendable {
         learnerWindows = LearnerWindows(limit: settings.learnerWindowBytes)
         buffers = BufferLedger(MemoryBudget(limitBytes: settings.memoryLimitBytes, settings))
         tenants = TenantTable(settings.tenants)
-        extensionSupport = ExtensionSupport(settings.server)
+        extensionSupport = ExtensionSupport(settings.server, stored: storedSupporters)
         audits = AuditTracker(seed: randomSeed)
         watches = WatchTable(hashSeed: randomSeed)
         snapshotPolicy = SnapshotPolicy(settings: settings, seed: randomSeed)
@@ -200,6 +202,7 @@ package struct ServerCore: ~Copyable, Sendable {
                 drive(.deadlinePassed)
                 if isLeading { handOverIfRequested() }
             }
+            reviewExtensions()
             if let readOnlyFrom, readOnlyFrom <= now.monotonicMilliseconds {
                 beginReadOnly()
             }

@@ -66,9 +66,8 @@ package struct ServerSettings: Hashable, Sendable {
     /// Maximum work that one socket read may cause before other connections get a turn, in units of
     /// about 100 ns.
     package var maximumTurnWork = 5000
-    /// The maximum reply size of a Keeper list request that filters the children or returns their
-    /// stats or data. A multiRead reply of this size is allowed regardless of the tree's size and
-    /// the free memory.
+    /// The maximum reply size of a single listWithStatAndData. A multiRead reply of this size is
+    /// allowed regardless of the tree's size and the free memory.
     package var maximumListingBytes = 32 << 20
     /// The maximum reply size of a multiRead; see `ServerCore.multiReadLimitBytes`.
     package var maximumMultiReadBytes = 512 << 20

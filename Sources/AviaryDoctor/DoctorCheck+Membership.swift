@@ -5,7 +5,7 @@ import Zab
 extension DoctorCheck {
     static let membership = [
         gone, leaderless, twoWorlds, noSpare, wrongNumber, names, differentSettings, clocks,
-        elections, unfinishedChange, lostWrites,
+        elections, unfinishedChange, lostWrites, keeperExtensions,
     ]
 
     private static let gone = DoctorCheck("gone", comparesMembers: true) { facts in
@@ -118,6 +118,27 @@ extension DoctorCheck {
             "Its log names those voters. If their old data still exists, or a later backup does, see \"An "
                 + "ensemble that waits\" in operate.md. To clear this finding, send srst to this server, or restart it."
         )
+    }
+
+    private static let keeperExtensions = DoctorCheck("keeper-extensions") { facts in
+        let own = facts.serving.filter {
+            $0.now.version?.isAviary == true && $0.now.mode != "standalone"
+        }
+        if own.isEmpty { return .nothing }
+        if own.allSatisfy({ $0.now.values == nil }) { return .lacking("mntr") }
+        // A member with the key off names itself. If all do, the operator has chosen that.
+        let waiting = own.filter { $0.now.extensionBlocker != nil }
+        if waiting.allSatisfy({ $0.now.extensionBlocker == $0.id }) { return .nothing }
+        let foreign = facts.serving.filter { $0.now.version?.isAviary == false }.compactMap(\.id)
+        let ids = Set(waiting.compactMap(\.now.extensionBlocker) + foreign).sorted()
+        let names = ids.map { "server \($0)" }.joined(separator: " and ")
+        return .all([
+            (
+                .info, "ClickHouse Keeper's extensions are off because of \(names).",
+                "To get them, run Aviary 0.4.0 or later on every member, without keeperExtensions=false, "
+                    + "and let each connect once."
+            )
+        ])
     }
 
     private static let noSpare = DoctorCheck("no-spare") { facts in

@@ -192,6 +192,11 @@ package struct MemberSample: Sendable {
     /// The leader that a follower names; only Aviary's followers report this.
     var leaderID: ServerID? { values?["leader_id"].flatMap { Int64($0) }.map { ServerID($0) } }
 
+    /// The first member that keeps Keeper's extensions off, as this server sees it.
+    var extensionBlocker: ServerID? {
+        values?["keeper_extensions_missing_server_id"].flatMap { Int64($0) }.map { ServerID($0) }
+    }
+
     /// The number of elections that the server has entered, including its first. Apache's servers
     /// also count elections caused by reconfigurations, and their attempts to join.
     var unplannedElections: Double? {

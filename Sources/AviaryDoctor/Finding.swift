@@ -6,6 +6,8 @@ package struct Finding: Sendable, Hashable {
         /// Data or service will be at risk.
         case soon
         case note
+        /// Not a problem, but worth knowing. It does not affect the exit status.
+        case info
         /// Not a problem that was found, but something that could not be examined.
         case unknown
 

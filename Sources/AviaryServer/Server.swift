@@ -53,7 +53,8 @@ package struct Server: Sendable {
             settings: configuration.coreSettings(fileLimit: OwnProcess.fileLimit), tree: data.tree,
             authentication: authentication,
             standing: configuration.standing(recovered: data.recovered),
-            randomSeed: .random(in: 1...UInt64.max), at: Clock.now)
+            storedSupporters: data.supporters, randomSeed: .random(in: 1...UInt64.max),
+            at: Clock.now)
         let disk = DiskThreads(
             locks: data.locks, log: data.log, snapshots: data.snapshots, member: data.member,
             configuration, statistics: data.statistics, logger: logger

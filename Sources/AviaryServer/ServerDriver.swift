@@ -404,6 +404,12 @@ final class ServerDriver: Sendable {
                 "multiRead refused", of: remote,
                 "refused a multiRead whose reply exceeds \(limit >> 20) MiB; read fewer nodes at once, "
                     + "in ClickHouse with max_block_size")
+        case .extensionsBlocked(by: []): logger.notice("Keeper's extensions are on")
+        case .extensionsBlocked(let members):
+            logger.notice(
+                "Keeper's extensions are off until every member has connected and supports them",
+                metadata: ["missing": "\(members.named)"])
+        case .supportersChanged: disk.saveSupporters(of: self)
         case .kerberosToken(let id): checkKerberosToken(of: id)
         case .roleChanged(let role): announce(role)
         case .quorum(let report):

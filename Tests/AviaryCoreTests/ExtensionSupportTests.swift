@@ -46,6 +46,20 @@ struct ExtensionSupportTests {
         #expect(harness.core.announcesExtensions == true)
     }
 
+    @Test func `the list is stored only when it changes`() {
+        let harness = CoreHarness.leader()
+        for _ in 0..<2 { harness.fromLearner(.extensions(of: ServerID(1), supporters: ids(1))) }
+        #expect(harness.notices.count { $0 == .supportersChanged } == 1)
+        #expect(harness.core.storedSupporters == ids(1, 3))
+    }
+
+    @Test func `a follower names its leader until that answers, and then the missing member`() {
+        let harness = CoreHarness.follower()
+        #expect(harness.core.extensionBlockers == ids(3))
+        harness.fromLeader(.extensions(supporters: ids(1, 3)))
+        #expect(harness.core.extensionBlockers == ids(2))
+    }
+
     @Test func `a leader with the key off stays silent`() {
         let harness = CoreHarness.leader { $0.keeperExtensions = false }
         harness.fromLearner(.extensions(of: ServerID(1), supporters: ids(1, 2, 3)))

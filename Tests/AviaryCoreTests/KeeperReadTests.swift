@@ -104,7 +104,7 @@ struct KeeperReadTests {
             [.read(.getData, "/p/large"), .read(.getData, "/p/large")], as: .multiRead)
         for request in [Part.list("/p", 0, 0, 1, 1), twice] {
             let reply = client.ask(request)
-            #expect(reply?.error == ZooKeeperError.marshallingError.rawValue && reply?.body == [])
+            #expect(reply?.error == ZooKeeperError.badArguments.rawValue && reply?.body == [])
         }
         #expect(client.refusal(of: .list("/p", 0, 0, 1, 0)) == nil)
     }
@@ -116,11 +116,43 @@ struct KeeperReadTests {
         for path in paths { _ = client.create(path, String(repeating: "x", count: 900)) }
         let reads = paths.map { Part.read(.getData, $0) }
         #expect(client.refusal(of: .multi(reads, as: .multiRead)) == nil)
-        #expect(client.refusal(of: .multi(reads + reads, as: .multiRead)) == .marshallingError)
+        #expect(client.refusal(of: .multi(reads + reads, as: .multiRead)) == .badArguments)
         let isLogged = harness.notices.contains {
             if case .multiReadRefused = $0 { true } else { false }
         }
         #expect(isLogged)
+    }
+
+    @Test func `a listing in a multiRead has the limit of the multiRead`() {
+        let client = family { $0.maximumListingBytes = 1000 }
+        for number in 0..<20 {
+            _ = client.create("/p/\(number)", String(repeating: "x", count: 900))
+        }
+        let listing = Part.list("/p", 0, 0, 1, 1)
+        #expect(client.refusal(of: listing) == .badArguments)
+        #expect(client.ask(.multi([listing], as: .multiRead))?.body.count ?? 0 > 18_000)
+    }
+
+    @Test func `only a Keeper client's multiRead may exceed the frame limit, within the budget`() {
+        let harness = CoreHarness({
+            ($0.maximumFrameLength, $0.maximumBufferBytes) = (1000, 40_000)
+        })
+        let reads = {
+            Part.multi(Array(repeating: .read(.getData, "/"), count: $0), as: .multiRead)
+        }
+        #expect(harness.keeperClient().ask(reads(600))?.error == 0)
+        #expect(harness.keeperClient().ask(reads(700)) == nil)
+        #expect(harness.client().ask(reads(600)) == nil)
+        let checks = Part.multi(Array(repeating: Part(.check, "/"), count: 100))
+        #expect(harness.keeperClient().ask(checks) == nil)
+        let ends = harness.notices.compactMap {
+            if case .connectionEnded(let ended) = $0 { ended.end } else { nil }
+        }
+        #expect(
+            ends == [
+                .longMultiRead(10_517, limit: 10_000), .lengthOutOfBounds(9017, limit: 1000),
+                .lengthOutOfBounds(1817, limit: 1000),
+            ])
     }
 
     @Test func `a multiRead answers each read as if it stood alone`() throws {

@@ -10,7 +10,8 @@ extension DataTree {
         else { return 0 }
         if code == .multiRead {
             var byteCount = 0
-            for operation in (try? OperationOutline.all(in: code, reader)) ?? [] {
+            var multi = MultiBody(reader)
+            while let operation = try? OperationOutline.next(in: &multi) {
                 byteCount += expectedBytes(operation.code, at: reader.span(operation.path))
             }
             return byteCount

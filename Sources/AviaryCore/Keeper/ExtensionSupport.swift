@@ -4,8 +4,8 @@ import Zab
 /// Which members are known to support Keeper's extensions.
 ///
 /// A learner sends its list of such members when it begins to serve, and the leader replies with
-/// the merged list. The list therefore survives a member's downtime, a restart and a change of
-/// leader.
+/// the merged list. The list therefore survives a member's downtime and a change of leader. Each
+/// member also stores it, so that it survives a restart of the whole ensemble.
 struct ExtensionSupport: Sendable {
     private let own: ServerID
     /// The members known to support the extensions, sorted, including this server.
@@ -14,11 +14,19 @@ struct ExtensionSupport: Sendable {
     private var links: [ServerID: (id: LinkID, hasReported: Bool)] = [:]
     /// Members that this leader has found to lack support. This overrides other members' reports.
     private var lacking: Set<ServerID> = []
+    /// The list that belongs on disk. Unlike `supporters`, it keeps a new leader that has yet to answer.
+    private(set) var stored: [ServerID]
+    /// The members that the log last named as keeping the extensions off.
+    var loggedBlockers: [ServerID] = []
 
-    init(_ own: ServerID) {
+    init(_ own: ServerID, stored: [ServerID]) {
         self.own = own
-        supporters = [own]
+        supporters = Set(stored + [own]).sorted()
+        self.stored = supporters
     }
+
+    /// - Returns: whether the list to store has changed.
+    mutating func updateStored() -> Bool { exchange(&stored, with: supporters) != supporters }
 
     /// The links of the learners that can decode the list of supporters, in a deterministic order.
     var audience: [LinkID] {

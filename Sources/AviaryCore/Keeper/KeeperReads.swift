@@ -3,9 +3,15 @@ import NIOCore
 
 /// Keeper's listings, and its dialect of multiRead.
 extension ServerCore {
+    /// The error for an oversized reply. After `marshallingError`, ClickHouse would end its session.
+    private static let replyTooLarge = ZooKeeperError.badArguments
+
     /// Answers filteredList and listWithStatAndData.
+    ///
+    /// - Parameter isPart: the request is part of a multiRead, whose size limit applies.
     mutating func writeList(
-        _ code: OpCode, _ reader: inout JuteReader, on slot: UInt32, to reply: inout ByteBuffer
+        _ code: OpCode, _ reader: inout JuteReader, isPart: Bool = false, on slot: UInt32,
+        to reply: inout ByteBuffer
     ) throws(ZooKeeperError) {
         guard let request = try? ListRequest(code, from: &reader) else { throw .marshallingError }
         guard let filter = request.filter else { throw .badArguments }
@@ -13,7 +19,10 @@ extension ServerCore {
         let parent = try readable(path.raw, on: slot)
         let start = reply.writerIndex
         let isPlain = filter == .all && details?.stats != true && details?.data != true
-        let children = isPlain ? [] : try children(of: parent, filter, details, on: slot)
+        // The Swift client relies on the lower limit of a single listWithStatAndData.
+        let limit = isPart || details == nil ? multiReadLimitBytes : settings.maximumListingBytes
+        let children =
+            isPlain ? [] : try children(of: parent, filter, details, limit: limit, on: slot)
         if isPlain {
             writeChildren(of: parent, at: path.raw, to: &reply)
         } else {
@@ -32,7 +41,7 @@ extension ServerCore {
     /// client must be allowed to read them all.
     private mutating func children(
         of parent: NodeID, _ filter: ListRequest.Filter, _ details: ListRequest.Details?,
-        on slot: UInt32
+        limit: Int, on slot: UInt32
     ) throws(ZooKeeperError) -> [NodeID] {
         let all = tree.children(of: parent)
         turnWork += all.count
@@ -49,7 +58,7 @@ extension ServerCore {
             else { continue }
             listed.append(id)
             byteCount += tree.listedByteCount(of: id, details)
-            if byteCount > settings.maximumListingBytes { throw .marshallingError }
+            if byteCount > limit { throw Self.replyTooLarge }
         }
         return listed
     }
@@ -59,18 +68,21 @@ extension ServerCore {
     mutating func writeKeeperMultiRead(
         _ reader: JuteReader, on slot: UInt32, to reply: inout ByteBuffer
     ) throws(ZooKeeperError) {
-        guard let operations = try? OperationOutline.all(in: .multiRead, reader),
-            !operations.contains(where: { $0.code.changesData || $0.code == .check })
-        else { throw .marshallingError }
+        guard (try? Self.hasOnlyReads(reader)) == true else { throw .marshallingError }
         let (start, limit) = (reply.writerIndex, multiReadLimitBytes)
-        for operation in operations {
+        var multi = MultiBody(reader)
+        while let operation = try? OperationOutline.next(in: &multi) {
             turnWork += 1
             let partStart = reply.writerIndex
             var header = MultiHeader(type: operation.code.rawValue, done: false, error: 0)
             header.write(to: &reply)
             var body = JuteReader(reader.span(operation.body))
             do throws(ZooKeeperError) {
-                try writeBody(operation.code, &body, on: slot, to: &reply)
+                if operation.code.kind == .keeperRead {
+                    try writeList(operation.code, &body, isPart: true, on: slot, to: &reply)
+                } else {
+                    try writeBody(operation.code, &body, on: slot, to: &reply)
+                }
             } catch {
                 reply.moveWriterIndex(to: partStart)
                 header.error = error.rawValue
@@ -79,9 +91,17 @@ extension ServerCore {
             guard reply.writerIndex - start <= limit else {
                 reply.moveWriterIndex(to: start)
                 effects.notices.append(.multiReadRefused(connections[slot].remote, limit: limit))
-                throw .marshallingError
+                throw Self.replyTooLarge
             }
         }
         MultiHeader.end.write(to: &reply)
+    }
+
+    private static func hasOnlyReads(_ body: JuteReader) throws(WireError) -> Bool {
+        var multi = MultiBody(body)
+        while let operation = try OperationOutline.next(in: &multi) {
+            if operation.code.changesData || operation.code == .check { return false }
+        }
+        return true
     }
 }

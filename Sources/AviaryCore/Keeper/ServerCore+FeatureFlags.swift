@@ -8,11 +8,18 @@ import Zab
 /// requests, and a change of leader closes every client connection.
 extension ServerCore {
     /// Whether a client that asks now is offered the extensions.
-    package var announcesExtensions: Bool {
-        guard settings.keeperExtensions else { return false }
-        let needed = memberIDs + [leaderID ?? settings.server]
-        return needed.allSatisfy(extensionSupport.supporters.contains)
+    package var announcesExtensions: Bool { extensionBlockers.isEmpty }
+
+    /// The members that keep the extensions off, sorted. A leader without support is named alone,
+    /// because its learners hear nothing about each other.
+    package var extensionBlockers: [ServerID] {
+        guard settings.keeperExtensions else { return [settings.server] }
+        if let leaderID, !extensionSupport.supporters.contains(leaderID) { return [leaderID] }
+        return Set(memberIDs).subtracting(extensionSupport.supporters).sorted()
     }
+
+    /// The list that the driver stores, and passes to the next start.
+    package var storedSupporters: [ServerID] { extensionSupport.stored }
 
     private var memberIDs: [ServerID] {
         (membership.committed.members + (membership.proposed?.members ?? [])).map(\.id)
@@ -102,7 +109,27 @@ extension ServerCore {
         if peer.followsAviary { drive(.forward(.extensions(of: server, supporters: list))) }
     }
 
+    /// How long the members may take to exchange their lists after an election.
+    private static let exchangeMilliseconds: Int64 = 1000
+
+    /// Reports which members keep the extensions off, if that has changed. Call periodically.
+    mutating func reviewExtensions() {
+        guard isMember, isInStep, settings.keeperExtensions,
+            now.monotonicMilliseconds - roleSince >= Self.exchangeMilliseconds
+        else { return }
+        storeSupporters()
+        let blockers = extensionBlockers
+        if exchange(&extensionSupport.loggedBlockers, with: blockers) != blockers {
+            effects.notices.append(.extensionsBlocked(by: blockers))
+        }
+    }
+
+    private mutating func storeSupporters() {
+        if extensionSupport.updateStored() { effects.notices.append(.supportersChanged) }
+    }
+
     private mutating func publishSupporters() {
+        storeSupporters()
         for link in extensionSupport.audience {
             drive(.answer(.extensions(supporters: extensionSupport.supporters), link))
         }

@@ -113,33 +113,43 @@ extension ServerCore {
         }
     }
 
-    /// Allows an oversized setWatches. A reconnecting client re-registers all its watches, and
-    /// ZooKeeper's C library does so in one request. The request writes nothing, and if it were
-    /// rejected the client would retry it forever.
-    ///
-    /// Deviation: Apache refuses it (ZOOKEEPER-706).
+    /// Handles a frame above `jute.maxbuffer`, which only some requests may be.
     private mutating func nextLongFrame(in bytes: RawSpan, from offset: Int, on slot: UInt32)
         -> Range<Int>?
     {
         let rest = bytes.extracting(droppingFirst: offset)
-        let longer = FrameDecoder(maximumLength: settings.maximumSetWatchesBytes)
         let isFirst = connections[slot].phase == .new
+        let isKeeperClient = connections[slot].dialect == .keeper
         var reader = JuteReader(rest)
         do throws(WireError) {
             let length = try reader.readInt()
-            if !isFirst, (0...longer.maximumLength).contains(Int(length)) {
+            var end = ConnectionEnd.length(length, isFirst: isFirst, limit: frames.maximumLength)
+            if !isFirst, length > 0, isKeeperClient || length <= settings.maximumSetWatchesBytes {
                 if rest.byteCount < Self.startOfBody { return nil }
-                let header = try RequestHeader(from: &reader)
-                if OpCode(rawValue: header.type)?.setsWatches == true {
-                    return try longer.nextFrame(in: bytes, from: offset)
+                let code = OpCode(rawValue: try RequestHeader(from: &reader).type)
+                let limit = requestLimitBytes(code, on: slot)
+                if length <= limit {
+                    return try FrameDecoder(maximumLength: limit).nextFrame(in: bytes, from: offset)
                 }
+                if code == .multiRead, isKeeperClient { end = .longMultiRead(length, limit: limit) }
             }
-            let end = ConnectionEnd.length(length, isFirst: isFirst, limit: frames.maximumLength)
             close(slot, end)
         } catch {
             close(slot, .malformed(error))
         }
         return nil
+    }
+
+    /// The size limit of a request. Two kinds may exceed `jute.maxbuffer`, because they write
+    /// nothing, and their clients would retry them forever:
+    ///
+    /// - ZooKeeper's C library re-registers all its watches in one setWatches. Deviation: Apache
+    ///   refuses it (ZOOKEEPER-706).
+    /// - ClickHouse sends a list of reads of any length as one multiRead, if that is announced.
+    private func requestLimitBytes(_ code: OpCode?, on slot: UInt32) -> Int {
+        if code?.setsWatches == true { return settings.maximumSetWatchesBytes }
+        let isBatch = code == .multiRead && connections[slot].dialect == .keeper
+        return max(frames.maximumLength, isBatch ? buffers.budget.replyBytes : 0)
     }
 
     /// The offset after the frame length and the request header.

@@ -112,7 +112,7 @@ extension ConnectionEnd {
         case .wrongPassword: "wrong session password"
         case .http: "HTTP"
         case .tls: "TLS"
-        case .lengthOutOfBounds: "len error"
+        case .lengthOutOfBounds, .longMultiRead: "len error"
         case .malformed: "malformed request"
         case .unknownRequest: "unknown request type"
         case .largeRequests: "too many large requests"
@@ -147,7 +147,8 @@ extension ConnectionEnd {
             "refused a client, which will try again: more connect at once than the "
                 + "connection_throttle_ keys allow"
         case .clientAhead, .noSessionInTime, .unknownSession, .wrongPassword: sessionMessage
-        case .http, .tls, .lengthOutOfBounds, .malformed, .unknownRequest: protocolMessage
+        case .http, .tls, .lengthOutOfBounds, .longMultiRead, .malformed, .unknownRequest:
+            protocolMessage
         case .largeRequests(let limit):
             "closed a client's connection: large requests in flight would exceed "
                 + "largeRequestMaxBytes=\(limit)"
@@ -188,6 +189,9 @@ extension ConnectionEnd {
                 + "servers and clients, or write less at once"
         case .lengthOutOfBounds(let length, _):
             "Len error \(length): this is not ZooKeeper's protocol"
+        case .longMultiRead(let length, let limit):
+            "Len error \(length): a multiRead request may have \(limit) bytes; read fewer nodes at once, "
+                + "in ClickHouse with max_block_size"
         case .malformed(let error):
             "closed a client's connection: malformed request (\(error.words))"
         case .unknownRequest(let type):

@@ -27,6 +27,8 @@ struct DataDirectory: ~Copyable {
     let recovered: QuorumPeer.Recovered
     /// The ensemble membership at startup; nil in a standalone server.
     let membership: StoredMembership?
+    /// The members known to support Keeper's extensions.
+    let supporters: [ServerID]
 
     init(_ configuration: ServerConfiguration) throws(StorageError) {
         let (dataPath, logPath) = (configuration.snapshotDirectory, configuration.logDirectory)
@@ -65,6 +67,7 @@ struct DataDirectory: ~Copyable {
         statistics.transactionsLoaded.add(Int64(recovery.replayed))
         statistics.snapshotLoadTime.add(recovery.snapshotTime)
         statistics.logLoadTime.add(recovery.logTime)
+        let supporters = SupportersFile.load(in: dataFiles)
         var store = SnapshotStore(
             files: dataFiles, logFiles: try PosixFiles(directory: logPath),
             compression: configuration.snapshotCompression)
@@ -82,6 +85,7 @@ struct DataDirectory: ~Copyable {
                 logDirectory: logFiles.directory)
         }
         membership = startup?.membership
+        self.supporters = supporters
         self.member = member
         log = TransactionLog(
             files: logFiles, preallocateBytes: configuration.preAllocSizeKiB << 10,

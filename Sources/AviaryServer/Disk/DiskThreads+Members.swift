@@ -92,6 +92,24 @@ extension DiskThreads {
         }
     }
 
+    /// Stores which members support Keeper's extensions. Like the commit point, the list is not
+    /// required, so the log does not wait for it, and a failure does not stop the server.
+    func saveSupporters(of driver: ServerDriver) {
+        noteThread.submit { state in
+            guard case .active = state else { return }
+            let supporters = driver.enter { core, _, _ in core.storedSupporters }
+            do throws(StorageError) {
+                try self.member.withLock { member throws(StorageError) in
+                    try member?.save(supporters: supporters)
+                }
+            } catch {
+                self.logger.warning(
+                    "cannot record which members support Keeper's extensions",
+                    metadata: ["error": "\(error)"])
+            }
+        }
+    }
+
     /// Syncs the commit point, so that after a clean shutdown the loss of any committed transaction
     /// is detectable.
     func recordAtStop(_ committed: Zxid) {

@@ -50,6 +50,10 @@ struct MemberFiles: ~Copyable, Sendable {
         try state.save(membership, in: &epochFiles)
     }
 
+    mutating func save(supporters: [ServerID]) throws(StorageError) {
+        try SupportersFile.save(supporters, in: &epochFiles)
+    }
+
     /// Writes a copy of the membership beside the `zoo.cfg`, where Apache's server and earlier
     /// Aviary releases read it.
     mutating func mirror(_ membership: Membership) throws(StorageError) {

@@ -18,6 +18,7 @@ enum MetricHelp {
         "followers", "fsync_threshold_exceed_count", "disk_free_bytes", "disk_size_bytes",
         "memory_resident_bytes", "tls_crl_bytes", "tls_crl_missing_entries", "leader_id",
         "possible_data_loss_after_zxid", "memory_tree_limit_server_id",
+        "keeper_extensions_missing_server_id",
     ]
 
     /// Gauges that are still reported while a member is not serving, since they may explain why it

@@ -21,6 +21,9 @@ extension Metrics {
         gauge("approximate_data_size", core.tree.approximateDataSize)
         gauge("sequence_numbers_used_percent", core.tree.sequenceNumbersUsedPercent)
         gauge("keeper_extensions", core.announcesExtensions ? 1 : 0)
+        if let blocker = core.extensionBlockers.first {
+            gauge("keeper_extensions_missing_server_id", blocker.rawValue)
+        }
         gauge("memory_tree_bytes", core.tree.memoryBytes)
         gauge("memory_tree_limit_bytes", core.treeLimit?.bytes ?? 0)
         gauge("memory_buffer_bytes", core.bufferedBytes)

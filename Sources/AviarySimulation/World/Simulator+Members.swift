@@ -229,7 +229,8 @@ extension Simulator {
             judge(report, of: server)
             checkUndisturbed(report, of: server)
         case .quotaExceeded, .roleChanged, .sequenceNumbers, .connectionEnded, .sessionExpired,
-            .audited, .treeChanged, .loginFailed, .kerberosToken, .treeFull, .multiReadRefused:
+            .audited, .treeChanged, .loginFailed, .kerberosToken, .treeFull, .multiReadRefused,
+            .extensionsBlocked, .supportersChanged:
             break
         }
     }

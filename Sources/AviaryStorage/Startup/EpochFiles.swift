@@ -211,7 +211,7 @@ package enum EpochFiles {
     ) throws(StorageError) {
         var leftovers = [
             current, accepted, announced, member, LineageFile.name, HistoryFile.name,
-            RecoveringFile.name,
+            RecoveringFile.name, SupportersFile.name,
         ]
         .map(Files.unfinishedName)
         leftovers.append("\(accepted).tmp")

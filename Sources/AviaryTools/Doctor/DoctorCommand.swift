@@ -89,7 +89,7 @@ package struct DoctorCommand: AsyncParsableCommand {
         let output = Output()
         if json { diagnosis.writeJSON(to: output) } else { diagnosis.print(to: output) }
         try output.finish()
-        if !diagnosis.findings.isEmpty { throw ToolExit.found }
+        if diagnosis.findings.contains(where: { $0.urgency != .info }) { throw ToolExit.found }
         if !diagnosis.skipped.isEmpty || !diagnosis.unexamined.isEmpty { throw Self.unknown }
     }
 }
@@ -100,7 +100,7 @@ extension Diagnosis {
         for finding in findings + unexamined {
             let urgency = finding.urgency.rawValue
             let padding = urgency.padding(to: 9)
-            let mark = finding.urgency == .note ? urgency : output.bad(urgency)
+            let mark = [.note, .info].contains(finding.urgency) ? urgency : output.bad(urgency)
             output.line("\(mark)\(padding)\(finding.problem)")
             output.line("         \(finding.advice)")
         }

@@ -45,8 +45,14 @@ package struct OperationOutline: Hashable, Sendable {
             return [try Self(code, from: &multi.reader)]
         }
         var operations: [Self] = []
-        while let next = try multi.next() { operations.append(try Self(next, from: &multi.reader)) }
+        while let next = try next(in: &multi) { operations.append(next) }
         return operations
+    }
+
+    /// Reads the next operation; nil after the last. Use this for requests that can be very long.
+    package static func next(in multi: inout MultiBody) throws(WireError) -> Self? {
+        guard let code = try multi.next() else { return nil }
+        return try Self(code, from: &multi.reader)
     }
 
     /// Whether the operation asks for an ephemeral node.

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -11,6 +12,7 @@ import harness
 import peers
 from harness import ensembles, rawclient
 from harness.ensembles import APACHE, AVIARY
+from harness.certificates import aviary
 from harness.marks import needs_apache, needs_clickhouse, needs_kazoo, only_aviary
 
 CREATE_IF_NOT_EXISTS, REMOVE_RECURSIVE = 502, 503
@@ -55,15 +57,10 @@ class ClickHouse:
         return self.run(*statements), int(self.run(counter)) - before
 
 
-def flags(client):
-    reply = client.call(rawclient.GET_DATA, rawclient.watch_record("/keeper/feature_flags"))
-    return reply.body.buffer() if reply.error == rawclient.OK else None
-
-
 def announced(member):
     client = member.client()
     try:
-        return flags(client)
+        return client.read_feature_flags()
     finally:
         client.close_session()
 
@@ -103,6 +100,16 @@ class Extensions(unittest.TestCase):
         select = "SELECT sum(length(v)) FROM d.map SETTINGS max_threads = 1"
         self.assertEqual(clickhouse.run(MAP, *inserts, select), "40000000")
 
+    @needs_clickhouse
+    def test_a_map_of_500_000_rows_is_read_with_default_settings(self):
+        server = self.start(harness.Server())
+        clickhouse = ClickHouse(self, server)
+        inserts = (f"INSERT INTO d.map SELECT number, 'v' FROM numbers({first}, 5000)"
+                   for first in range(0, 500_000, 5000))
+        self.assertEqual(clickhouse.run(MAP, *inserts, "SELECT sum(length(v)) FROM d.map"), "500000")
+        self.assertNotIn("Len error", server.log_text())
+
+    @needs_clickhouse
     def test_with_the_key_off_clickhouse_works_as_on_zookeeper(self):
         clickhouse = ClickHouse(self, self.start(harness.Server(["keeperExtensions=false"])))
         rows, requests = clickhouse.count_requests(MAP, *ROWS)
@@ -127,6 +134,31 @@ class Extensions(unittest.TestCase):
         self.assertEqual(announced(leader), ALL_FLAGS)
         self.assertEqual(leader.monitored("keeper_extensions"), 1)
 
+    def test_the_flags_survive_a_full_restart_with_a_member_missing(self):
+        ensemble = self.start(ensembles.Ensemble([AVIARY] * 3))
+        files = [member.data / "version-2/keeper-extensions" for member in ensemble.members]
+        harness.wait_until(lambda: all(file.exists() and file.read_text().startswith("1 2 3 ") for file in files))
+        for expected in (ALL_FLAGS, None):
+            ensemble.kill_all()
+            for file in [] if expected else files:
+                file.write_text("1 2 3 corrupt\n")
+            for member in ensemble.members[:2]:
+                member.spawn()
+            ensemble.wait_until_serving(ensemble.running)
+            self.assertEqual([announced(member) for member in ensemble.running], [expected] * 2)
+
+    def test_log_and_doctor_name_the_member_that_keeps_them_off(self):
+        for culprit in (1, 3):
+            ensemble = ensembles.Ensemble([AVIARY] * 3)
+            with ensemble[culprit].configuration.open("a") as file:
+                file.write("keeperExtensions=false\n")
+            self.start(ensemble)
+            pattern = re.compile(rf"extensions are off.*server {culprit}\b")
+            harness.wait_until(lambda witness=ensemble[2], pattern=pattern: pattern.search(witness.log_text()))
+            doctor = aviary("doctor", ensemble.hosts, "--seconds", "0", "--only", "keeper-extensions")
+            self.assertIn(f"extensions are off because of server {culprit}.", doctor.stdout)
+            self.assertEqual(doctor.returncode, 0)
+
     @needs_apache
     @needs_clickhouse
     @needs_kazoo
@@ -136,7 +168,7 @@ class Extensions(unittest.TestCase):
         self.assert_clickhouse_uses_them(ensemble[1])
         promised = ensemble[2].client(timeout_milliseconds=ensembles.KEPT_MILLISECONDS)
         self.addCleanup(promised.abandon)
-        self.assertEqual(flags(promised), ALL_FLAGS)
+        self.assertEqual(promised.read_feature_flags(), ALL_FLAGS)
         ensemble.replace(ensemble[1], APACHE)
         self.wait_for_flags(ensemble.members, None)
         for path in ("/a", "/a", "/a/b", "/a/b/c"):
