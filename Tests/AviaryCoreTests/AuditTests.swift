@@ -26,7 +26,7 @@ import Testing
         #expect(Set(found.map(\.host)) == ["127.0.0.1"])
     }
 
-    @Test func `ephemeral nodes that go with a session have an entry each`() {
+    @Test func `each ephemeral node of a closed or expired session has an audit entry`() {
         let harness = harness()
         let client = harness.client()
         _ = client.create("/e", flags: 1)
@@ -40,7 +40,7 @@ import Testing
         #expect(entries(of: harness).count { $0.operation == .expiry } == 2)
     }
 
-    @Test func `nothing is noted unless it is asked for`() {
+    @Test func `auditing is off by default`() {
         let harness = CoreHarness()
         _ = harness.client().create("/a")
         #expect(entries(of: harness).isEmpty)

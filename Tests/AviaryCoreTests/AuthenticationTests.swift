@@ -42,7 +42,7 @@ private struct NameExchange: SASLExchange {
         #expect(try ACL.readList(from: &reader) == [ACL(.all, "sasl", "bob")])
     }
 
-    @Test func `a SASL user may do what the node's ACL says, and others may not`() {
+    @Test func `a SASL ACL grants access to its user and denies other users`() {
         let harness = harness()
         let (bob, eli) = (harness.client(), harness.client())
         _ = bob.sasl("bob")
@@ -61,7 +61,7 @@ private struct NameExchange: SASLExchange {
         #expect(root.get("/bob")?.error == 0)
     }
 
-    @Test func `who is refused is told so, with a null token, and loses the connection`() {
+    @Test func `a failed SASL login gets authFailed and a null token, and is disconnected`() {
         let client = harness().client()
         let reply = client.sasl("eve")
         #expect(reply?.error == ZooKeeperError.authFailed.rawValue)
@@ -69,7 +69,7 @@ private struct NameExchange: SASLExchange {
         #expect(client.isClosed)
     }
 
-    @Test func `with allowSaslFailedClients who is refused stays, without identity`() {
+    @Test func `with allowSaslFailedClients a client stays connected after a failed login`() {
         let client = harness({ $0.keepsRefused = true }).client()
         let reply = client.sasl("eve")
         #expect(reply?.error == 0)
@@ -77,7 +77,7 @@ private struct NameExchange: SASLExchange {
         #expect(client.get("/")?.error == 0)
     }
 
-    @Test func `where SASL is required who is refused gets -124`() {
+    @Test func `if SASL is required, a failed login gets -124 and is disconnected`() {
         let client = harness(
             { $0.keepsRefused = true }, settings: { $0.requiredSchemes = ["sasl"] }
         ).client()
@@ -93,7 +93,7 @@ private struct NameExchange: SASLExchange {
         #expect(client.isClosed)
     }
 
-    @Test func `without SASL a token is answered with success and none`() {
+    @Test func `with SASL off, a token is answered with success and a null token`() {
         let client = CoreHarness().client()
         let reply = client.sasl("bob")
         #expect(reply?.error == 0)
@@ -115,7 +115,7 @@ private struct NameExchange: SASLExchange {
         #expect(client.get("/")?.error == 0)
     }
 
-    @Test func `a connection cannot collect identities without end`() {
+    @Test func `exceeding the identity limit fails authentication and closes the connection`() {
         let client = CoreHarness({ $0.maximumIdentities = 4 }).client()
         for number in 0..<3 { #expect(client.auth("digest", "\(number):x")?.error == 0) }
         #expect(client.auth("digest", "0:x")?.error == 0)

@@ -141,7 +141,7 @@ struct BacklogTests {
         #expect(writer.create("/a", value)?.error == 0)
     }
 
-    @Test func `a client whose request waits for room gets a ping reply whenever it is heard`() {
+    @Test func `a client waiting for buffer space gets a ping reply whenever it sends data`() {
         let (slow, held) = (harness.client(timeout: 40_000), harness.client(timeout: 10_000))
         _ = held.create("/a", value)
         slow.report(unsent: 250_000, hasProgressed: true)
@@ -153,7 +153,7 @@ struct BacklogTests {
         }
     }
 
-    @Test func `a request is answered behind the events so far, however many follow`() {
+    @Test func `a reply is queued after earlier watch events and before later ones`() {
         let watcher = watcher()
         fire(6)
         let xid = watcher.send(.exists) { $0.writeRead("/", watch: false) }
@@ -224,7 +224,7 @@ struct BacklogTests {
         #expect(watcher.isClosed)
     }
 
-    @Test func `a session that its client closes gets its replies`() {
+    @Test func `closeSession does not discard the client's pending replies`() {
         let client = harness.client()
         client.send(.closeSession)
         let outbox = harness.core.takeOutbox(of: client.id, at: harness.now)

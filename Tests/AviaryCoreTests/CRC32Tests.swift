@@ -16,13 +16,13 @@ struct CRC32Tests {
         return ~register
     }
 
-    @Test func `the check value of CRC-32 comes out`() {
+    @Test func `the CRC-32 of 123456789 is the standard check value`() {
         var checksum = CRC32()
         checksum.update(Array("123456789".utf8).raw)
         #expect(checksum.value == 0xCBF4_3926)
     }
 
-    @Test func `all lengths and all ways to come in two pieces give the same`() {
+    @Test func `short inputs match the bitwise reference wherever they are split`() {
         var random = SeededRandom(seed: 7)
         for count in 0..<100 {
             let bytes = (0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) }
@@ -36,7 +36,7 @@ struct CRC32Tests {
         }
     }
 
-    @Test func `what is folded four blocks abreast gives the same`() {
+    @Test func `inputs long enough for four-block folding match the bitwise reference`() {
         var random = SeededRandom(seed: 8)
         for count in 100..<600 {
             let bytes = (0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) }
@@ -50,7 +50,7 @@ struct CRC32Tests {
         }
     }
 
-    @Test func `a stat is sixty bytes in the order of the digest`() {
+    @Test func `a stat is checksummed as 60 big-endian bytes in digest order`() {
         var stat = StatPersisted()
         stat.czxid = Zxid(0x0102_0304_0506_0708)
         stat.mzxid = Zxid(0x1112_1314_1516_1718)

@@ -7,7 +7,7 @@ import Testing
 /// Memory that comes back when a crowd has gone.
 struct CapacityTests {
     /// In a process of its own, since what is allocated is counted for the whole process.
-    @Test func `a crowd of sessions that is gone leaves no memory behind`() async {
+    @Test func `expiring 10,000 sessions leaves no memory behind`() async {
         await #expect(processExitsWith: .success) {
             let harness = CoreHarness()
             let early = harness.client()
@@ -21,7 +21,7 @@ struct CapacityTests {
         }
     }
 
-    @Test func `a table grows only when it has no vacancy, and ends with what is in use`() {
+    @Test func `a table reuses free slots before growing, and trims trailing free slots`() {
         var random = SeededRandom(seed: 5)
         var table: ContiguousArray<Bool> = []
         var freeList = FreeList()
@@ -45,7 +45,7 @@ struct CapacityTests {
         }
     }
 
-    @Test func `a table that was cut keeps what was before the cut`() {
+    @Test func `trimming a table keeps the earlier elements and releases capacity`() {
         var table = ContiguousArray(0..<100_000)
         table.cutEnd(keeping: 2) { $0 >= 70_000 }
         #expect(table.count == 70_002)
@@ -54,7 +54,7 @@ struct CapacityTests {
         #expect(table.capacity < 1000)
     }
 
-    @Test func `a dictionary that a crowd has left is small, and holds what is left`() {
+    @Test func `a mostly emptied dictionary releases capacity and keeps its entries`() {
         var dictionary: [Int: Int] = [:]
         for key in 0..<100_000 { dictionary[key] = -key }
         for key in 5..<100_000 {
@@ -65,7 +65,7 @@ struct CapacityTests {
         #expect(dictionary.capacity < 20_000)
     }
 
-    @Test func `a backlog keeps its order when it has been long`() {
+    @Test func `a backlog stays in order when it is repeatedly filled and drained`() {
         var backlog = Backlog<Int>()
         for round in 1...3 {
             for number in 0..<(round * 10_000) { backlog.append(number) }

@@ -8,12 +8,12 @@ import Testing
         ("CN=\"Doe, John\",S=Bavaria", "CN=Doe\\, John,ST=Bavaria"),
         ("CN=a + UID=b,O=c", "CN=a+UID=b,O=c"),
     ])
-    func `a name is written as certificates have it`(given: String, usual: String) {
+    func `a distinguished name is normalized to certificate form`(given: String, usual: String) {
         #expect(X509Policy.usualForm(of: ByteString(given)) == ByteString(usual))
     }
 
     @Test(arguments: ["CN=admin,O=orders", "CN=Doe\\, John", "admin", "", "SERIALNUMBER=5,CN=a"])
-    func `a name is left alone that is right, or no name, or beyond help`(name: String) {
+    func `a normalized, invalid or unsupported name is not rewritten`(name: String) {
         #expect(X509Policy.usualForm(of: ByteString(name)) == nil)
     }
 }

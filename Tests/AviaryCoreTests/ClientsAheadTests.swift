@@ -5,7 +5,7 @@ import Testing
 
 /// Clients that have seen later transactions than the server has.
 struct ClientsAheadTests {
-    @Test func `a server that leads takes them for a sign of lost data`() {
+    @Test func `a standalone server reports data loss if a client has seen a later zxid`() {
         let harness = CoreHarness()
         let last = harness.core.tree.lastProcessedZxid
         harness.connect(host: "10.0.0.7")?.shake(lastZxid: Zxid(99))
@@ -15,7 +15,7 @@ struct ClientsAheadTests {
         #expect(harness.notices == [.connectionEnded(ended)])
     }
 
-    @Test func `a learner is given time for what it may only lag behind with`() {
+    @Test func `a learner suspects data loss only after trailing a client for five seconds`() {
         var ahead = ClientsAhead()
         func isSuspicious(_ seen: Int64, last: Int64, at time: Int64) -> Bool {
             ahead.isSuspicious(Zxid(seen), last: Zxid(last), isLearner: true, at: time)

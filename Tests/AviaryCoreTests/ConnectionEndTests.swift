@@ -18,13 +18,13 @@ import Testing
         return ends(harness).first
     }
 
-    @Test func `what is not ZooKeeper's protocol is named`() {
+    @Test func `HTTP, TLS and a negative length are each reported as the reason for closing`() {
         #expect(beginning(Array("GET / HTTP/1.1\r\n\r\n".utf8)) == .http)
         #expect(beginning([0x16, 0x03, 0x01, 0x02, 0x00, 0x01]) == .tls)
         #expect(beginning([0xff, 0xff, 0xff, 0xfe]) == .lengthOutOfBounds(-2, limit: 0xf_ffff))
     }
 
-    @Test func `one connection too many is refused by address, or in all`() {
+    @Test func `a connection over maxClientCnxns or maxCnxns is refused with the reason`() {
         let harness = CoreHarness {
             $0.maxClientCnxns = 1
             $0.maxCnxns = 2
@@ -36,7 +36,7 @@ import Testing
         #expect(ends(harness) == [.tooManyOfAddress(limit: 1), .tooMany(limit: 2)])
     }
 
-    @Test func `a request above the limit is named with its length`() {
+    @Test func `an oversized request closes the connection and is reported with its length`() {
         let harness = CoreHarness { $0.maximumFrameLength = 1000 }
         let client = harness.client()
         let frame = client.frame(.create, xid: 1) {
@@ -49,7 +49,7 @@ import Testing
         #expect(client.isClosed)
     }
 
-    @Test func `a connection on which nobody asks for a session is closed`() {
+    @Test func `a connection that requests no session in time is reported with the timeout`() {
         let harness = CoreHarness { $0.sessionlessTimeoutMilliseconds = 3000 }
         _ = harness.connect()
         harness.advance(milliseconds: 3000)
@@ -70,7 +70,7 @@ import Testing
     }
 
     /// Source: NIOServerCnxn.handleFailedRead, ZooKeeper 3.9.5.
-    @Test func `only a client that leaves without a word counts as dropped`() {
+    @Test func `only a client that disconnects without closeSession counts as dropped`() {
         let harness = CoreHarness()
         let ended = harness.client()
         _ = ended.ask(.closeSession)
@@ -91,7 +91,7 @@ import Testing
         body.writeInteger(Int32(0))
     }
 
-    @Test func `a client may set more watches again than other requests could hold`() {
+    @Test func `setWatches may exceed the frame limit, up to a limit of its own`() {
         let harness = CoreHarness {
             $0.maximumFrameLength = 1000
             $0.maximumSetWatchesBytes = 100_000
@@ -112,7 +112,7 @@ import Testing
         #expect(client.isClosed)
     }
 
-    @Test func `a notice pace lets a few a minute through and counts the others`() {
+    @Test func `notices over the per-minute limit are suppressed and counted`() {
         var pace = NoticePace(perMinute: 2)
         var admitted: [Bool] = []
         for _ in 0..<5 { admitted.append(pace.admits(at: 1000)) }

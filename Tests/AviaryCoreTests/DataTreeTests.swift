@@ -106,7 +106,7 @@ struct DataTreeModelTests {
     }
 
     @Test(arguments: [1, 2, 3, 4, 5, 6, 7, 8] as [UInt64])
-    func `the tree does what a dictionary does, and a snapshot does not change`(seed: UInt64) {
+    func `the tree matches a dictionary model, and snapshots are immutable`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         var tree = DataTree(hashSeed: seed, extendedTypes: false)
         var model = Model()
@@ -174,7 +174,7 @@ struct DataTreeTests {
         #expect(tree.find("//caf\u{e9}") == nil)
     }
 
-    @Test func `a transaction that is in the tree already changes nothing that counts`() throws {
+    @Test func `reapplying a create leaves the digest and node count unchanged`() throws {
         var tree = DataTree(hashSeed: 3, extendedTypes: false)
         let create = Txn.create(
             CreateTxn(

@@ -4,7 +4,7 @@ import Testing
 struct FlowSimulationTests {
     private static let seeds: Range<UInt64> = 0..<24
 
-    @Test func `flow control keeps its promises to every kind of client`() {
+    @Test func `flow control invariants hold for every kind of simulated client`() {
         var cases: Set<FlowSimulation.Case> = []
         for seed in Self.seeds {
             let simulation = FlowSimulation(seed: seed)

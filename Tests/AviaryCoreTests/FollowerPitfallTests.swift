@@ -45,8 +45,7 @@ struct FollowerPitfallTests {
     }
 
     /// ZOOKEEPER-5094 and 3642: what a leader's tree is to be, the disk decides.
-    @Test func `H.2, H.3: a snapshot that is interrupted leaves the tree that the disk has`() throws
-    {
+    @Test func `H.2, H.3: after an interrupted SNAP sync the tree matches the disk`() throws {
         let harness = CoreHarness.follower()
         harness.decide(create("/old"), .create, session: .none, cxid: 0, zxid: zxid(1, 1))
         harness.step(.quorum(.leaderLost(CoreHarness.leaderLink)))
@@ -71,7 +70,7 @@ struct FollowerPitfallTests {
         #expect(votes(harness).first?.zxid == zxid(2, 5))
     }
 
-    @Test func `H.3: a tree that comes too late is not taken`() {
+    @Test func `H.3: a snapshot that arrives after the leader is lost is ignored`() {
         let harness = CoreHarness.follower()
         harness.decide(create("/old"), .create, session: .none, cxid: 0, zxid: zxid(1, 1))
         harness.step(.quorum(.leaderLost(CoreHarness.leaderLink)))
@@ -84,7 +83,7 @@ struct FollowerPitfallTests {
     }
 
     /// ZOOKEEPER-4882.
-    @Test func `H.4: what the own disk does not have is not applied, though others have it`() {
+    @Test func `H.4: a committed transaction is not applied until it is on the local disk`() {
         let harness = CoreHarness.follower()
         harness.persistsAtOnce = false
         harness.decide(create("/a"), .create, session: .none, cxid: 0, zxid: zxid(1, 1))
@@ -96,7 +95,7 @@ struct FollowerPitfallTests {
     }
 
     /// The transaction says create for both.
-    @Test func `a multi is answered in the forms that its client asked for`() throws {
+    @Test func `a forwarded multi returns create or create2 results as requested`() throws {
         let harness = CoreHarness.follower()
         let client = try client(of: harness, zxid: zxid(1, 1))
         let codes: [OpCode] = [.create, .create2]
@@ -126,7 +125,7 @@ struct FollowerPitfallTests {
 
     /// ZOOKEEPER-2845, and the dirty snapshot of a server that begins to lead.
     @Test
-    func `H.1, H.20: who leads applies what is in its log, and keeps that to itself till then`()
+    func `H.1, H.20: a new leader applies its log, and snapshots only once it has a quorum`()
         throws
     {
         let harness = CoreHarness.follower()
@@ -159,7 +158,7 @@ struct FollowerPitfallTests {
     }
 
     /// ZOOKEEPER-3526.
-    @Test func `H.8: a server that only reads makes no transaction and no zxid`() throws {
+    @Test func `H.8: a read-only server logs no transaction and assigns no zxid`() throws {
         let harness = CoreHarness.member(1) { $0.readOnlyMode = true }
         harness.advance(milliseconds: 5000)
         let isReadOnly = harness.core.isReadOnly
@@ -175,7 +174,7 @@ struct FollowerPitfallTests {
         #expect(!votes(harness).isEmpty)
     }
 
-    @Test func `H.9: a client's opcode 13 goes no further`() throws {
+    @Test func `H.9: a client's opcode 13 is rejected and not forwarded`() throws {
         let harness = CoreHarness.follower()
         let client = try client(of: harness, zxid: zxid(1, 1))
         harness.peers.removeAll()
@@ -195,8 +194,7 @@ struct FollowerPitfallTests {
         #expect(harness.notices.allSatisfy { if case .roleChanged = $0 { true } else { false } })
     }
 
-    @Test func `H.30: a commit answers whoever asked, by session and cxid, in their order`() throws
-    {
+    @Test func `H.30: commits are matched to waiting requests by session and cxid`() throws {
         let harness = CoreHarness.follower()
         let (one, two) = (
             try client(of: harness, zxid: zxid(1, 1)), try client(of: harness, zxid: zxid(1, 2))
@@ -221,8 +219,7 @@ struct FollowerPitfallTests {
         #expect(two.replies().map(\.error) == [ZooKeeperError.noAuth.rawValue])
     }
 
-    @Test func `H.35: a ping is answered with every session that was heard since the last`() throws
-    {
+    @Test func `H.35: a ping reply lists the sessions active since the previous ping`() throws {
         let harness = CoreHarness.follower()
         let client = try client(of: harness, zxid: zxid(1, 1))
         let touch = SessionTouch(client.session, timeoutMilliseconds: 10_000)
@@ -239,7 +236,7 @@ struct FollowerPitfallTests {
             ])
     }
 
-    @Test func `H.55: who follows deletes no container, and takes no delete for its own`() throws {
+    @Test func `H.55: a follower reaps no container, and a reap answers no client`() throws {
         let harness = CoreHarness.follower()
         let client = try client(of: harness, zxid: zxid(1, 1), timeout: 40_000)
         let container = CreateTxn(

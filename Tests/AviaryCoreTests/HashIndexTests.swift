@@ -4,7 +4,7 @@ import Testing
 
 struct HashIndexTests {
     @Test(arguments: [UInt32(1), 3, 97])
-    func `the index does what a dictionary does`(spread: UInt32) {
+    func `the index matches a set under random inserts and removals`(spread: UInt32) {
         var random = SeededRandom(seed: UInt64(spread))
         var index = HashIndex()
         var model: Set<UInt32> = []
@@ -27,7 +27,7 @@ struct HashIndexTests {
     }
 
     @Test(arguments: [0, 100, 8192, 8193])
-    func `an index that is built at once finds every id, and can change`(count: Int) throws {
+    func `a bulk-built index finds every id and accepts updates`(count: Int) throws {
         var random = SeededRandom(seed: 7)
         // Every second hash is repeated.
         var hashes: [UInt32] = []
@@ -48,7 +48,7 @@ struct HashIndexTests {
         #expect(withDuplicate == nil)
     }
 
-    @Test func `a large one is in parts, and gives back its room`() {
+    @Test func `a large index finds every id and shrinks after removals`() {
         var random = SeededRandom(seed: 5)
         var index = HashIndex()
         var hashes: [UInt32] = []

@@ -13,7 +13,7 @@ import Testing
         return body
     }
 
-    @Test func `a multiRead that would answer more than an outbox holds is refused`() throws {
+    @Test func `a multiRead whose reply would exceed the limit is refused`() throws {
         let harness = CoreHarness({ $0.maximumMultiReadBytes = 1 << 20 })
         let client = harness.client()
         _ = client.create("/big", String(repeating: "x", count: 100_000))
@@ -50,7 +50,7 @@ import Testing
         #expect(logged.txn.byteCount(type: logged.header.type) < 100_000)
     }
 
-    @Test func `a path that is not UTF-8 is no node's`() {
+    @Test func `writes to a path that is not valid UTF-8 fail`() {
         let client = CoreHarness().client()
         let path: [UInt8] = [0x2f, 0x61, 0xff]
         let created = client.ask(.create) { body in
@@ -73,7 +73,7 @@ import Testing
         #expect(deleted?.error == ZooKeeperError.noNode.rawValue)
     }
 
-    @Test func `a multi of very many creates is answered in the forms that were asked for`()
+    @Test func `a large multi returns create or create2 results as requested`()
         throws
     {
         let client = CoreHarness().client()
@@ -107,7 +107,7 @@ import Testing
         #expect(create("/four", entries: 4) == ZooKeeperError.invalidACL.rawValue)
     }
 
-    @Test func `costly requests give others their turn`() {
+    @Test func `a pipeline of expensive requests yields at the work limit of a turn`() {
         let harness = CoreHarness({ $0.maximumTurnWork = 100 })
         let client = harness.client()
         for number in 0..<40 { _ = client.create("/n\(number)") }
@@ -122,7 +122,7 @@ import Testing
         #expect(outbox.bytes.readableBytes < 20 * replyBytes)
     }
 
-    @Test func `a crowd's slots are given back, and who comes after is not taken for one of it`() {
+    @Test func `repeated disconnects of closed connections do not affect a newer one`() {
         let harness = CoreHarness()
         let early = harness.client()
         let crowd = (0..<5000).compactMap { _ in harness.connect() }
@@ -149,7 +149,7 @@ import Testing
         #expect(events == ["/a", "/a/b", "/a/b/c", "/x"])
     }
 
-    @Test func `a flood of nodes leaves no room behind, and the tree is whole`() {
+    @Test func `the tree stays consistent after 20,000 nodes are created and deleted`() {
         let harness = CoreHarness()
         let client = harness.client()
         _ = client.create("/kept")
@@ -162,7 +162,7 @@ import Testing
         #expect(client.exists("/kept")?.error == 0)
     }
 
-    @Test func `a flood of watches leaves nothing behind, and watching goes on`() {
+    @Test func `a disconnect removes 5,000 watches, and later watches are not leaked`() {
         let harness = CoreHarness()
         let (flood, watcher) = (harness.client(), harness.client())
         for number in 0..<5000 { _ = flood.exists("/n\(number)", watch: true) }

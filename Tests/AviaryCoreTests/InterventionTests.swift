@@ -6,7 +6,7 @@ import Testing
 
 /// What tests may do to sessions from outside.
 struct InterventionTests {
-    @Test func `a session that is ended goes with its ephemerals, and its client is let go`() {
+    @Test func `forced expiry deletes a session's ephemerals and closes its connection`() {
         let harness = CoreHarness()
         let watcher = harness.client()
         let (client, id) = openSession(harness)
@@ -26,14 +26,14 @@ struct InterventionTests {
         #expect(harness.core.statistics.digestMismatches == 0)
     }
 
-    @Test func `a session that is not there cannot be ended or cut off`() {
+    @Test func `an unknown session cannot be expired or disconnected`() {
         let harness = CoreHarness()
         #expect(!harness.expire(SessionID(77)))
         #expect(!harness.cutOff(SessionID(77)))
         #expect(harness.core.statistics.sessionsExpired == 0)
     }
 
-    @Test func `a client that is cut off comes back with its session and its ephemerals`() {
+    @Test func `a forcibly disconnected client resumes its session and keeps its ephemerals`() {
         let harness = CoreHarness()
         let (client, id) = openSession(harness)
         _ = client.create("/e", "", flags: 1)
@@ -48,7 +48,7 @@ struct InterventionTests {
         #expect(harness.core.tree.find("/e") != nil)
     }
 
-    @Test func `a session that is barred cannot connect, others can, and it can again later`() {
+    @Test func `a barred session cannot connect until it is unbarred, but others can`() {
         let harness = CoreHarness()
         let (client, id) = openSession(harness)
         client.disconnect()

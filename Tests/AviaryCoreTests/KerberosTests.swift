@@ -60,7 +60,7 @@ private struct IdleExchange: KerberosExchange {
         #expect(client.replies().map(\.xid) == [2, 3])
     }
 
-    @Test func `a full queue closes the connection without a verdict`() {
+    @Test func `a full Kerberos queue closes the connection without a reply`() {
         let client = harness.client()
         client.send(.sasl) { $0.writeText("token") }
         finish(client, .busy)

@@ -5,7 +5,7 @@ import Testing
 
 /// Sessions with very many watches or ephemeral nodes.
 struct LargeSessionTests {
-    @Test func `abandoned watches go in slices, and fire for nobody meanwhile`() {
+    @Test func `abandoned watches are removed in slices and do not fire meanwhile`() {
         let harness = CoreHarness()
         let (watcher, writer) = (harness.client(), harness.client())
         let count = 3 * AbandonedWatches.sliceSize

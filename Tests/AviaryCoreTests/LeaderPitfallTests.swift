@@ -37,7 +37,7 @@ struct LeaderPitfallTests {
 
     /// One 13 in a log of Apache's, and its servers do not start again.
     @Test(arguments: [OpCode.check.rawValue, OpCode.error.rawValue, OpCode.getData.rawValue, 9999])
-    func `H.9: what cannot be a transaction, such as opcode 13, becomes an error`(
+    func `H.9: a forwarded non-write, such as opcode 13, becomes an error transaction`(
         type: Int32
     ) throws {
         let harness = leader()
@@ -50,7 +50,7 @@ struct LeaderPitfallTests {
         #expect(entry.header.session == session && entry.header.cxid == 7)
     }
 
-    @Test func `H.28: numbers go up by one from 1, for what is refused as well`() {
+    @Test func `H.28: zxids are consecutive from 1, including those of failed writes`() {
         let harness = leader()
         for (cxid, path) in ["/a", "/a", "no path", "/b", "/no/parent"].enumerated() {
             harness.fromLearner(create(path, cxid: Int32(cxid + 1)))
@@ -61,7 +61,7 @@ struct LeaderPitfallTests {
     }
 
     /// Else the client would hear of its sync before it hears of its write.
-    @Test func `a sync is not answered before a commit that is acknowledged behind it in a read`()
+    @Test func `a sync is answered after a commit whose ack follows it in the same read`()
         throws
     {
         let harness = leader()
@@ -84,7 +84,7 @@ struct LeaderPitfallTests {
 
     /// With nothing on its way to the disk the leader is already looking for another one then.
     @Test(arguments: [2, 4] as [UInt32])
-    func `H.21: a leader whose epoch is used up in the midst of a read proposes no more`(
+    func `H.21: a leader that exhausts its epoch's zxids mid-batch stops proposing`(
         endOfEpoch: UInt32
     ) {
         let harness = leader(endOfEpoch: endOfEpoch)
@@ -118,7 +118,7 @@ struct LeaderPitfallTests {
         #expect(isError == [false, true, true, true, true, true, false])
     }
 
-    @Test func `a request is judged by the identities that came with it`() {
+    @Test func `a forwarded request is authorized with the identities it carries`() {
         let harness = leader()
         let acl = [ACL(.all, "digest", "user:secret")]
         let secret = ForwardedRequest(.create, session: session, cxid: 1) {
@@ -138,7 +138,7 @@ struct LeaderPitfallTests {
         #expect(types == [.error, .setData])
     }
 
-    @Test func `H.31: a sync is answered after the commit of what was asked before it`() {
+    @Test func `H.31: a sync is answered after earlier writes are committed`() {
         let harness = leader()
         harness.persistsAtOnce = false
         harness.fromLearner(create("/a", cxid: 1))
@@ -151,7 +151,7 @@ struct LeaderPitfallTests {
         #expect(harness.saidToLearners() == [.commit(zxid(1, 2)), .sync, .sync])
     }
 
-    @Test func `H.32: whether a session lives is answered for the session that was asked for`() {
+    @Test func `H.32: a revalidation reply has the requested session and its validity`() {
         let harness = leader()
         let stranger = SessionID(5)
         for asked in [session, stranger] {
@@ -167,7 +167,7 @@ struct LeaderPitfallTests {
     }
 
     /// A session lives as long as its server says that it was heard.
-    @Test func `H.35: a session that a ping names lives, and one that none names ends`() {
+    @Test func `H.35: a session expires only after learner pings stop listing it`() {
         let harness = leader { $0.tickTimeMilliseconds = 1000 }
         let touch = SessionTouch(session, timeoutMilliseconds: 10_000)
         for _ in 0..<20 {
@@ -184,7 +184,7 @@ struct LeaderPitfallTests {
         #expect(harness.appended.last?.header.cxid == 0)
     }
 
-    @Test func `H.55: who leads deletes a container, for no session and with cxid 0`() throws {
+    @Test func `H.55: a leader reaps a container with no session id and cxid 0`() throws {
         let harness = leader()
         let request = ForwardedRequest(.createContainer, session: session, cxid: 1) {
             $0.writeCreate("/c", flags: 4)
@@ -237,7 +237,7 @@ struct LeaderPitfallTests {
     }
 
     /// The limit is for all that stands in the log, not for the list alone.
-    @Test func `what ends a session is never longer in the log than the limit`() throws {
+    @Test func `a closeSession log entry never exceeds the transaction size limit`() throws {
         for limit in 120..<200 {
             let harness = CoreHarness { $0.maximumTransactionBytes = limit }
             let client = harness.client()

@@ -22,7 +22,7 @@ struct LoginThrottleTests {
         #expect(!throttle.isThrottled(attempt("super", from: "10.0.0.2"), at: 10_000))
     }
 
-    @Test func `too many addresses share one allowance`() {
+    @Test func `addresses beyond the tracking limit share one login allowance`() {
         var throttle = LoginThrottle()
         for number in 0..<11_000 {
             throttle.addFailure(attempt("super", from: "fd00::\(number)"), at: 0)

@@ -9,7 +9,7 @@ struct NodeBytesTests {
         (0, 0), (1, 100), (254, 10), (255, 10), (256, 0), (70_000, 3), (3, 4_194_303),
         (3, 4_194_304), (255, 4_194_304),
     ])
-    func `name and data are what they were set to`(name: Int, data: Int) {
+    func `name and data round-trip around the length encoding's limits`(name: Int, data: Int) {
         let nameBytes = (0..<name).map { UInt8(truncatingIfNeeded: $0) }
         let dataBytes = (0..<data).map { UInt8(truncatingIfNeeded: $0 ^ 0x55) }
         for isCounted in [true, false] {

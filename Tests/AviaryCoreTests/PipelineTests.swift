@@ -70,7 +70,7 @@ struct PipelineTests {
         #expect(harness.core.tree.find("/a") != nil)
     }
 
-    @Test func `a failed write takes a zxid and says so`() {
+    @Test func `a failed write consumes a zxid, which its reply carries`() {
         let harness = CoreHarness()
         let client = harness.client()
         let first = client.create("/a")
@@ -100,7 +100,7 @@ struct PipelineTests {
         #expect(seen.last?.text == "2")
     }
 
-    @Test func `a multi is all or nothing and counters go back`() {
+    @Test func `a failed multi rolls back its nodes and sequence counters`() {
         let harness = CoreHarness()
         let client = harness.client()
         let failed = client.ask(.multi) { body in
@@ -144,7 +144,7 @@ struct PipelineTests {
         #expect(other.exists("/")?.error == 0)
     }
 
-    @Test func `a large tree is not written again for a few changes`() {
+    @Test func `the snapshot interval grows with the node count of a large tree`() {
         var policy = SnapshotPolicy(
             settings: {
                 var settings = ServerSettings()
@@ -169,7 +169,7 @@ struct PipelineTests {
         #expect(due == [31, 62, 93])
     }
 
-    @Test func `a snapshot is ordered while writing goes on, and one at a time`() {
+    @Test func `snapshots are taken one at a time and do not see later writes`() {
         let harness = CoreHarness { $0.snapCount = 10 }
         let client = harness.client()
         _ = client.create("/a", "0")

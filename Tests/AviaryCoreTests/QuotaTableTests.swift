@@ -39,7 +39,7 @@ struct QuotaTableTests {
         #expect(texts == ["count=3,bytes=6", "count=2,bytes=4", "count=0,bytes=0"])
     }
 
-    @Test func `counting goes on from the numbers that a client writes`() {
+    @Test func `quota usage continues from the values a client writes to the stats node`() {
         let client = CoreHarness().client()
         let stats = Self.node("stats", of: "/a")
         _ = client.create("/a", "1")
@@ -83,7 +83,7 @@ struct QuotaTableTests {
 
     /// The model keeps the usage only as text, and parses it for every write.
     @Test(arguments: [1, 2, 3, 4] as [UInt64])
-    func `stats nodes hold what counting in their text gives`(seed: UInt64) {
+    func `stats nodes match a model that parses their text on every write`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         let harness = CoreHarness()
         let client = harness.client()

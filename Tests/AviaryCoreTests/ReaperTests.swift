@@ -14,7 +14,7 @@ struct ReaperTests {
         }
     }
 
-    @Test func `a container goes when it has had a child and has none`() {
+    @Test func `a container is reaped only after its last child is deleted`() {
         let harness = harness()
         let client = harness.client()
         for path in ["/used", "/never", "/full"] {
@@ -34,7 +34,7 @@ struct ReaperTests {
         #expect(harness.core.statistics.digestMismatches == 0)
     }
 
-    @Test func `a node goes when its time is up, counted from its last change`() {
+    @Test func `a TTL node is reaped once its TTL has passed since its last change`() {
         let harness = harness()
         let client = harness.client()
         for path in ["/old", "/touched"] {
@@ -53,7 +53,7 @@ struct ReaperTests {
         #expect(harness.core.tree.find("/touched") == nil)
     }
 
-    @Test func `deletes are spread over the minute`() {
+    @Test func `container deletes are rate-limited`() {
         let harness = harness()
         let client = harness.client()
         for number in 0..<100 {
@@ -69,7 +69,7 @@ struct ReaperTests {
         #expect(harness.core.tree.nodeCount == before - 100)
     }
 
-    @Test func `a node that came into use meanwhile stays`() {
+    @Test func `a container is not reaped while the create of a child is outstanding`() {
         let harness = harness()
         let client = harness.client()
         _ = client.ask(.createContainer) { $0.writeCreate("/c", flags: 4) }

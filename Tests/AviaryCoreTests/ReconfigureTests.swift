@@ -21,7 +21,7 @@ struct ReconfigureTests {
         return harness.client().ask(.reconfig) { request.write(to: &$0) }?.error
     }
 
-    @Test func `whether it may is checked first, and whether the client may last`() {
+    @Test func `reconfig checks reconfigEnabled first and the client's permission last`() {
         #expect(answer(leaving: "x") { $0.reconfigEnabled = false } == -123)
         #expect(answer(leaving: "1", version: 7) == -103)
         #expect(answer(leaving: "x") == -5)

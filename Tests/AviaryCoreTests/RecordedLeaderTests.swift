@@ -42,7 +42,7 @@ struct RecordedLeaderTests {
     ]
 
     @Test(arguments: rows)
-    func `a leader makes of requests what Apache's made of them`(row: Row) throws {
+    func `a leader answers recorded learner traffic as Apache's did`(row: Row) throws {
         let recording = try Recording(row.recording)
         let harness = Self.harness(row)
         Self.play(recording, row, harness)

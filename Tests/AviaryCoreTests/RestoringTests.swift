@@ -24,7 +24,7 @@ struct RestoringTests {
         return tree
     }
 
-    @Test func `nobody is served until the disk has the tree`() throws {
+    @Test func `no client is served until the restored tree is on disk`() throws {
         let harness = CoreHarness()
         let client = harness.client()
         _ = client.create("/lost")
@@ -43,7 +43,7 @@ struct RestoringTests {
         #expect(late.create("/next")?.zxid == Zxid(Self.epoch << 32 | 2))
     }
 
-    @Test func `what was on its way comes to nothing`() {
+    @Test func `a restore discards writes in flight`() {
         let harness = CoreHarness()
         let client = harness.client()
         harness.persistsAtOnce = false
@@ -56,7 +56,7 @@ struct RestoringTests {
         #expect(harness.client().exists("/late")?.error == ZooKeeperError.noNode.rawValue)
     }
 
-    @Test func `the sessions of before are over`() throws {
+    @Test func `a session from before a restore cannot be resumed`() throws {
         let harness = CoreHarness()
         let client = harness.client()
         let session = try #require(harness.core.tree.sessions.keys.first)
@@ -68,14 +68,14 @@ struct RestoringTests {
         #expect(again.connectResponse()?.session == SessionID.none)
     }
 
-    @Test func `neither a member nor a server that is restored already is restored`() {
+    @Test func `a restore is refused on an ensemble member or during another restore`() {
         #expect(!CoreHarness.leader().restore())
         let harness = CoreHarness()
         #expect(harness.restore())
         #expect(!harness.restore())
     }
 
-    @Test func `an earlier tree is refused`() {
+    @Test func `restoring a tree with an older zxid is refused`() {
         let harness = CoreHarness(tree: Self.tree())
         _ = harness.client().create("/later")
         #expect(!harness.restore())
@@ -94,7 +94,7 @@ extension CoreHarness {
 
 /// What somebody hears who looks at the console.
 struct ObservedChangesTests {
-    @Test func `many changes are only counted until he asks for more`() {
+    @Test func `after 1,000 notices, changes are only counted until the console renews`() {
         let harness = CoreHarness()
         let client = harness.client()
         _ = client.create("/a")

@@ -23,7 +23,7 @@ struct SequenceNumberTests {
         reply?.error == ZooKeeperError.badArguments.rawValue
     }
 
-    @Test func `after the last number a sequential create fails, and no name comes again`() {
+    @Test func `sequential creates fail once the counter is exhausted, even after a delete`() {
         let harness = CoreHarness(tree: tree(.max - 2))
         let client = harness.client()
         harness.persistsAtOnce = false
@@ -46,13 +46,13 @@ struct SequenceNumberTests {
         #expect(told.count == 4)
     }
 
-    @Test func `numbers below zero, from servers that counted past the end, go on`() {
+    @Test func `a sequence counter that is already negative keeps counting up`() {
         let client = CoreHarness(tree: tree(.min)).client()
         let names = (0..<2).map { _ in client.create("/q/n-", "", flags: Self.sequential)?.text }
         #expect(names == ["/q/n--2147483648", "/q/n--2147483647"])
     }
 
-    @Test func `a multi that needs a number too many is refused as a whole`() {
+    @Test func `a multi that runs out of sequence numbers fails as a whole`() {
         let harness = CoreHarness(tree: tree(.max - 1))
         let client = harness.client()
         _ = client.ask(.multi) { body in
@@ -67,7 +67,7 @@ struct SequenceNumberTests {
         #expect(next?.text == "/q/n-2147483646")
     }
 
-    @Test func `the log is not filled with refused creates`() {
+    @Test func `notices about exhausted sequence numbers are rate-limited`() {
         let harness = CoreHarness(tree: tree(.max))
         let client = harness.client(timeout: 40_000)
         for _ in 0..<100 { _ = client.create("/q/n-", "", flags: Self.sequential) }
@@ -80,7 +80,7 @@ struct SequenceNumberTests {
         #expect(harness.notices.count == 7)
     }
 
-    @Test func `a parent near its end is warned of once, and again by the next leader`() {
+    @Test func `a nearly exhausted sequence counter is reported once by each leader`() {
         let harness = CoreHarness(tree: tree(SequenceNumbers.warned - 2))
         let client = harness.client()
         #expect(harness.notices == [])
@@ -91,7 +91,7 @@ struct SequenceNumberTests {
         #expect(next.notices == [.sequenceNumbers(below: "/q", left: left - 5)])
     }
 
-    @Test func `what the fullest parent has used is known, until it is deleted`() {
+    @Test func `sequence number usage tracks the fullest parent until it is deleted`() {
         let harness = CoreHarness(tree: tree(SequenceNumbers.noted - 1))
         let client = harness.client()
         #expect(harness.core.tree.sequenceNumbersUsedPercent == 0)
@@ -104,7 +104,7 @@ struct SequenceNumberTests {
         #expect(tree(.max).sequenceNumbersUsedPercent == 100)
     }
 
-    @Test func `versions that come round leave out the one that stands for any`() {
+    @Test func `versions wrap around and skip the wildcard -1`() {
         let harness = CoreHarness(tree: tree(0, version: -2, aversion: -2))
         let client = harness.client()
         #expect(client.set("/q", "x", version: -2)?.stat?.version == 0)

@@ -27,7 +27,7 @@ struct SessionEndTests {
         return client
     }
 
-    @Test func `an expiry is told when it is committed`() throws {
+    @Test func `a client learns of its session's expiry only after the commit`() throws {
         let (harness, session) = expiring()
         #expect(harness.appended.last?.header.type == .closeSession)
         let client = try returning(session, to: harness)
@@ -38,7 +38,7 @@ struct SessionEndTests {
         #expect(harness.core.tree.sessions[session] == nil)
     }
 
-    @Test func `an expiry that a leader of the past proposed is told to nobody`() throws {
+    @Test func `a deposed leader does not report an uncommitted expiry to the client`() throws {
         let (harness, session) = expiring()
         let client = try returning(session, to: harness)
         harness.step(.quorum(.learnerLost(CoreHarness.followerLink)))
@@ -48,7 +48,7 @@ struct SessionEndTests {
         #expect(harness.core.tree.sessions[session] != nil)
     }
 
-    @Test func `of a session that is not known it takes a quorum to say so`() throws {
+    @Test func `a leader reports an unknown session as expired only after a commit`() throws {
         let harness = CoreHarness.leader()
         harness.persistsAtOnce = false
         let client = try returning(SessionID(77), to: harness)
@@ -59,7 +59,7 @@ struct SessionEndTests {
         #expect(client.isClosed)
     }
 
-    @Test func `a standalone server says so at once`() throws {
+    @Test func `a standalone server reports an unknown session as expired at once`() throws {
         let harness = CoreHarness()
         harness.persistsAtOnce = false
         let client = try returning(SessionID(77), to: harness)
@@ -67,7 +67,7 @@ struct SessionEndTests {
         #expect(harness.appended.isEmpty)
     }
 
-    @Test func `a learner's question is answered when it is decided`() {
+    @Test func `revalidation of an expiring session is answered after the expiry commits`() {
         let (harness, session) = expiring()
         _ = harness.saidToLearners()
         harness.fromLearner(.revalidate(session, timeoutMilliseconds: 4000))

@@ -6,7 +6,7 @@ import Testing
 
 struct SessionTests {
     @Test(arguments: [(1, 4000), (10_000, 10_000), (-5, 4000), (1_000_000, 40_000)])
-    func `a timeout is brought within the limits`(asked: Int, given: Int) {
+    func `a requested session timeout is clamped to the limits`(asked: Int, given: Int) {
         let harness = CoreHarness()
         let client = harness.connect()
         client?.shake(timeout: Int32(asked))
@@ -41,7 +41,7 @@ struct SessionTests {
         #expect(harness.core.sessionCount == 1)
     }
 
-    @Test func `a session goes on over another connection, and the first is closed`() {
+    @Test func `resuming a session on a new connection closes the old connection`() {
         let harness = CoreHarness()
         let first = harness.connect()
         first?.shake()
@@ -59,7 +59,7 @@ struct SessionTests {
         #expect(second?.create("/a", "", flags: 1)?.error == 0)
     }
 
-    @Test func `a wrong password does not touch whoever has the session`() {
+    @Test func `a wrong session password is refused without disconnecting the owner`() {
         let harness = CoreHarness()
         let victim = harness.connect()
         victim?.shake()
@@ -75,7 +75,7 @@ struct SessionTests {
         #expect(victim?.isClosed == false)
     }
 
-    @Test func `a client that has seen more than the server is turned away without a word`() {
+    @Test func `a client ahead of the server's zxid is disconnected without a reply`() {
         let harness = CoreHarness()
         let client = harness.connect()
         client?.shake(lastZxid: Zxid(99))
@@ -115,7 +115,7 @@ struct SessionTests {
         #expect(client?.isClosed == true)
     }
 
-    @Test func `an address has only so many connections`() {
+    @Test func `maxClientCnxns limits the connections of each address`() {
         let harness = CoreHarness { $0.maxClientCnxns = 2 }
         let clients = (0..<3).map { _ in harness.connect() }
         #expect(clients.map { $0 == nil } == [false, false, true])
@@ -124,7 +124,7 @@ struct SessionTests {
         #expect(harness.connect() != nil)
     }
 
-    @Test func `sessions found in the data live on with their full timeout`() {
+    @Test func `a recovered session can be resumed, and expires when idle`() {
         var tree = DataTree(hashSeed: 1, extendedTypes: true)
         let id = SessionID(0x0100_0000_0000_0007)
         tree.load(session: id, timeoutMilliseconds: 4000)

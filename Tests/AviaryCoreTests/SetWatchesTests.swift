@@ -49,7 +49,7 @@ struct SetWatchesTests {
         #expect(client.replies().map(\.xid).filter { $0 != -1 } == [SpecialXid.ping, -8])
     }
 
-    @Test func `a malformed end fails the request, and not the next one`() {
+    @Test func `a truncated setWatches fails without affecting the next one`() {
         let client = harness.client()
         client.send(frame(for: client, cuttingOff: 10))
         #expect(client.replies().last?.error == ZooKeeperError.marshallingError.rawValue)
@@ -58,7 +58,7 @@ struct SetWatchesTests {
         #expect(harness.core.watches.count == Self.watchCount)
     }
 
-    @Test func `behind a write all slices are set at once`() {
+    @Test func `a setWatches queued behind a write sets all its watches in one step`() {
         let client = harness.client()
         harness.persistsAtOnce = false
         client.send(.create) { $0.writeCreate("/a") }

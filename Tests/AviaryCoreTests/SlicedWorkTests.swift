@@ -70,7 +70,7 @@ struct SlicedWorkTests {
         #expect(harness.core.outstandingCount == 1000 - slice)
     }
 
-    @Test func `the watches of many small connections go in slices`() {
+    @Test func `the watches of many closed connections are removed in slices`() {
         let harness = CoreHarness()
         let clients = (0..<8).map { _ in harness.client() }
         let each = AbandonedWatches.sliceSize / 4

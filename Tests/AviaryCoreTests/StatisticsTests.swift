@@ -7,7 +7,7 @@ import Zab
 
 /// What monitoring draws, for each role. Times go by as the harness says.
 @Suite struct StatisticsTests {
-    @Test func `a leader times its quorum and its followers`() {
+    @Test func `a leader records quorum and per-follower ack latencies`() {
         let harness = CoreHarness.leader()
         let client = harness.client()
         harness.persistsAtOnce = false
@@ -34,7 +34,7 @@ import Zab
         #expect(harness.core.quorumStatistics.followerSyncs.count == 0)
     }
 
-    @Test func `a follower counts what its leader sends, and how old it is`() {
+    @Test func `a follower counts proposals and commits and records their latencies`() {
         let harness = CoreHarness.follower()
         let session = SessionID(5)
         harness.now.wallMilliseconds -= 30
@@ -67,7 +67,7 @@ import Zab
         #expect(harness.core.statistics.quorum.unavailable.count == 0)
     }
 
-    @Test func `reads and writes are added up by the node at the top`() {
+    @Test func `bytes read and written are summed by top-level node`() {
         let client = CoreHarness().client()
         _ = client.create("/app", "12345")
         _ = client.create("/app/job", "123")
@@ -88,7 +88,7 @@ import Zab
         #expect(writes == expectedWrites)
     }
 
-    @Test func `names that clients choose do not fill the memory`() {
+    @Test func `namespaces beyond the first 100 share one traffic entry`() {
         var traffic = NamespaceTraffic()
         for number in 0..<1000 { traffic.add([UInt8]("/n\(number)/a".utf8).raw, bytes: 1) }
         for number in 0..<100 { traffic.add([UInt8]("/n\(number)".utf8).raw, bytes: 1) }
@@ -98,7 +98,7 @@ import Zab
         #expect(traffic.all.last?.bytes.count == 900)
     }
 
-    @Test func `quotas are added up by the node at the top`() {
+    @Test func `quota limits and usage are summed by top-level node`() {
         let client = CoreHarness().client()
         for path in ["/app", "/app/a", "/app/b"] { _ = client.create(path, "12") }
         for (path, limits) in [("/app/a", "count=5,bytes=-1"), ("/app/b", "count=7,bytes=-1")] {

@@ -80,7 +80,7 @@ struct TenantTests {
         #expect((38...41).contains(run([client], milliseconds: 4000)[0]))
     }
 
-    @Test func `a hopeless rate costs no session`() {
+    @Test func `a tenant limited to one byte a second gets replies and keeps its session`() {
         let harness = server(Self.byAddress) { $0.bytesPerSecond = 1 }
         let client = harness.client(timeout: 4000, host: "10.0.0.1")
         flood(client, count: 1000)
@@ -98,7 +98,7 @@ struct TenantTests {
         #expect(usage(harness).requests == before + 1)
     }
 
-    @Test func `a connection too many keeps its session, and is served when another leaves`() {
+    @Test func `a connection over the limit keeps its session and is served once one closes`() {
         let harness = server(Self.byAddress) { $0.connections = 1 }
         let (first, second) = (harness.client(host: "10.0.0.1"), harness.client(host: "10.0.0.2"))
         #expect(first.get("/app")?.error == 0)

@@ -17,8 +17,7 @@ import Zab
         return buffer
     }
 
-    @Test func `past globalOutstandingLimit a connection that waits is held, and all is answered`()
-    {
+    @Test func `requests over globalOutstandingLimit are delayed, then answered in order`() {
         let harness = CoreHarness({ $0.globalOutstandingLimit = 5 })
         let client = harness.client()
         _ = client.create("/a")
@@ -36,7 +35,7 @@ import Zab
         #expect(client.next == .read)
     }
 
-    @Test func `a connection that waits for nothing may ask while others are held`() {
+    @Test func `a connection with no outstanding requests is served while one is throttled`() {
         let harness = CoreHarness({ $0.globalOutstandingLimit = 5 })
         let (greedy, modest) = (harness.client(), harness.client())
         _ = greedy.create("/a")
@@ -46,7 +45,7 @@ import Zab
         #expect(modest.replies().count == 1)
     }
 
-    @Test func `request_throttle_max_requests holds everyone`() {
+    @Test func `request_throttle_max_requests throttles every connection`() {
         let harness = CoreHarness({ $0.requestThrottleMaxRequests = 2 })
         let (greedy, modest) = (harness.client(), harness.client())
         _ = greedy.create("/a")
@@ -62,7 +61,7 @@ import Zab
         #expect(modest.replies().count == 1)
     }
 
-    @Test func `what was held for longer than throttled_op_wait_time is answered with -127`() {
+    @Test func `a request delayed beyond throttled_op_wait_time fails with -127`() {
         let harness = CoreHarness({
             $0.globalOutstandingLimit = 1
             $0.throttledOpWaitMilliseconds = 1000
@@ -80,7 +79,7 @@ import Zab
         #expect(client.get("/a")?.stat?.version == 2)
     }
 
-    @Test func `large values wait in bounded number`() {
+    @Test func `outstanding writes are limited by their total bytes`() {
         let harness = CoreHarness({ $0.maximumWaitingBytes = 10_000 })
         let client = harness.client()
         _ = client.create("/a")
@@ -113,7 +112,7 @@ import Zab
         #expect(answered == 50)
     }
 
-    @Test func `reads behind a write wait in the number that their replies allow`() {
+    @Test func `reads queued behind a write are limited by the size of their replies`() {
         let harness = CoreHarness({ $0.maximumWaitingBytes = 100_000 })
         let client = harness.client()
         _ = client.create("/a", String(repeating: "x", count: 30_000))
@@ -129,7 +128,7 @@ import Zab
         #expect(client.replies().count == 21)
     }
 
-    @Test func `a large request too many costs its own connection`() {
+    @Test func `exceeding the large request budget closes only the sender's connection`() {
         let harness = CoreHarness({
             $0.largeRequestThresholdBytes = 1000
             $0.largeRequestMaximumBytes = 5000
@@ -146,7 +145,7 @@ import Zab
         #expect(modest.replies().count == 10)
     }
 
-    @Test func `what a lost connection waited for weighs no more`() {
+    @Test func `a lost connection's requests stop counting as outstanding`() {
         let harness = CoreHarness()
         let client = harness.client()
         _ = client.create("/a")
@@ -253,7 +252,7 @@ import Zab
         #expect(["/q/a", "/q/b", "/q/c"].map { client.exists($0)?.error } == [-101, 0, 0])
     }
 
-    @Test func `a soft limit is told to the operator once a minute, and stops nobody`() {
+    @Test func `exceeding a soft limit is allowed and reported once a minute`() {
         let (harness, client) = limited("count=1,bytes=-1", enforced: true)
         #expect(client.create("/q/a")?.error == 0)
         #expect(client.create("/q/b")?.error == 0)
@@ -264,7 +263,7 @@ import Zab
         #expect(harness.notices.count == 2)
     }
 
-    @Test func `a hard limit that is not enforced is told too`() {
+    @Test func `exceeding an unenforced hard limit is allowed and reported`() {
         let (harness, client) = limited(
             "count=-1,bytes=-1=;byteHardLimit=3;countHardLimit=-1", enforced: false)
         #expect(client.create("/q/a", "1234")?.error == 0)
@@ -272,7 +271,7 @@ import Zab
         #expect(harness.notices == [.quotaExceeded(excess)])
     }
 
-    @Test func `each limit counts by itself, and bytes only where they change`() {
+    @Test func `a byte limit applies despite a soft count limit, but not to empty nodes`() {
         let (_, client) = limited("count=1,bytes=-1=;byteHardLimit=3", enforced: true)
         let refused = ZooKeeperError.quotaExceeded.rawValue
         #expect(client.create("/q/a", "123")?.error == 0)
@@ -280,7 +279,7 @@ import Zab
         #expect(client.create("/q/c")?.error == 0)
     }
 
-    @Test func `a tree whose name begins like that of the server's own is counted`() {
+    @Test func `quotas apply to a subtree whose name merely starts with zookeeper`() {
         let harness = CoreHarness({ $0.enforceQuota = true })
         let client = harness.client()
         for path in ["/zookeeperapp", "/zookeeper/quota/zookeeperapp"] {
@@ -293,7 +292,7 @@ import Zab
         #expect(client.create("/zookeeperapp/b")?.error == ZooKeeperError.quotaExceeded.rawValue)
     }
 
-    @Test func `a refused write is counted for the node at the top`() {
+    @Test func `a write refused by a quota is counted under its top-level node`() {
         let (harness, client) = limited(
             "count=-1,bytes=-1=;byteHardLimit=3;countHardLimit=-1", enforced: true)
         #expect(client.create("/q/a", "1234")?.error == ZooKeeperError.quotaExceeded.rawValue)
@@ -302,7 +301,7 @@ import Zab
 }
 
 @Suite struct DistributionTests {
-    @Test func `percentiles are within a fifth of the values`() {
+    @Test func `percentiles overestimate by at most 20 percent`() {
         var distribution = Distribution()
         for value in 1...10_000 { distribution.add(Int64(value)) }
         for (part, exact) in [(0.5, 5000), (0.95, 9500), (0.99, 9900)] {
@@ -314,7 +313,7 @@ import Zab
         #expect(Distribution().percentile(0.5) == 0)
     }
 
-    @Test func `small values are exact, and no value is too large`() {
+    @Test func `small values have exact percentiles, and the largest Int64 is accepted`() {
         var distribution = Distribution()
         for value in [Int64(0), 3, 3, 15, .max] { distribution.add(value) }
         #expect(distribution.percentile(0.2) == 0)

@@ -64,7 +64,7 @@ struct TreeCacheTests {
         #expect(largestCache > 1000)
     }
 
-    @Test func `one walk over the tree caches no names`() {
+    @Test func `a listing is cached only on its second read`() {
         let harness = CoreHarness()
         let client = harness.client()
         fill("/p", client)
@@ -74,7 +74,7 @@ struct TreeCacheTests {
         #expect(harness.core.tree.cacheBytes > 1400)
     }
 
-    @Test func `listings give way to a growing tree and to a lower limit`() {
+    @Test func `cached listings are evicted when the tree grows or the limit drops`() {
         let harness = CoreHarness { $0.memoryLimitBytes = 1_000_000 }
         let client = harness.client()
         for number in 0..<4 {
@@ -107,7 +107,7 @@ struct TreeCacheTests {
         #expect(reply.readableBytes == 3000)
     }
 
-    @Test func `deletes stop patching a listing that nobody reads`() {
+    @Test func `repeated deletes evict a cached listing that is not read`() {
         let harness = CoreHarness()
         let client = harness.client()
         fill("/p", client)
@@ -129,7 +129,7 @@ struct TreeCacheTests {
         #expect(try names(in: client.children("/p")) == before)
     }
 
-    @Test func `a path with the hash of another is not taken for it`() throws {
+    @Test func `a hash collision does not resolve a path to the wrong node`() throws {
         let harness = CoreHarness()
         let client = harness.client()
         fill(Self.parent(1), client)

@@ -15,7 +15,7 @@ struct TreeLimitTests {
         for number in 0..<1000 where client.create("/s\(number)")?.error != 0 { break }
     }
 
-    @Test func `a full tree still takes the nodes with which members are changed`() {
+    @Test func `a full tree still accepts the nodes used for membership changes`() {
         let harness = CoreHarness { ($0.memoryLimitBytes, $0.skipACL) = (500_000, true) }
         let client = harness.client()
         fill(client)
@@ -42,14 +42,14 @@ struct TreeLimitTests {
         harness.core.checkInvariants()
     }
 
-    @Test func `the reserve for ephemeral nodes has an end`() {
+    @Test func `ephemeral creates in a full tree fail once the reserve is used up`() {
         let client = CoreHarness { $0.memoryLimitBytes = 500_000 }.client()
         fill(client)
         let errors = (0..<100).map { client.create("/e\($0)", flags: 1)?.error }
         #expect(errors.first == 0 && errors.last == Self.full)
     }
 
-    @Test func `writes in flight count`() {
+    @Test func `writes in flight count against the tree limit`() {
         let harness = CoreHarness { $0.memoryLimitBytes = 50_000_000 }
         let client = harness.client()
         harness.core.preparer.limitTree(to: TreeLimit(bytes: 30_000, server: ServerID(1)))
@@ -73,7 +73,7 @@ struct TreeLimitTests {
         #expect(harness.core.tree.memoryBytes == before)
     }
 
-    @Test func `the key turns the limit off`() {
+    @Test func `the tree may exceed its limit if refusesGrowthWhenFull is off`() {
         let harness = CoreHarness {
             ($0.memoryLimitBytes, $0.refusesGrowthWhenFull) = (1000, false)
         }

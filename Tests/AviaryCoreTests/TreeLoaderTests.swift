@@ -78,7 +78,7 @@ struct TreeLoaderTests {
 
     /// The largest has a sharded index.
     @Test(arguments: [(1, 1), (2, 50), (3, 1000), (4, 1000), (5, 9000)] as [(UInt64, Int)])
-    func `nodes in depth-first order give the tree that look-ups give`(seed: UInt64, count: Int) {
+    func `depth-first bulk loading matches loading node by node`(seed: UInt64, count: Int) {
         var random = SeededRandom(seed: seed)
         let records = randomRecords(count: count, &random)
         let loaded = load(records, refusesDuplicates: true)
@@ -87,7 +87,7 @@ struct TreeLoaderTests {
     }
 
     @Test(arguments: 1...20 as ClosedRange<UInt64>)
-    func `a node out of order is loaded or refused as by look-ups`(seed: UInt64) {
+    func `an out-of-order node is handled as when loading node by node`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         var records = randomRecords(count: 200, &random)
         let moved = records.remove(at: 1 + random.below(200))
@@ -97,7 +97,7 @@ struct TreeLoaderTests {
         #expect(loaded.flaw == (expected == nil ? .missingParent : nil))
     }
 
-    @Test func `every short list of odd and repeated paths is loaded as by look-ups`() {
+    @Test func `malformed and duplicate paths are handled as when loading node by node`() {
         let paths = ["/a", "/b", "/a/x", "/a/y", "/b/x", "/a/", "/a//x", "//a", "//a/x", "a"]
         for number in 0..<10_000 {
             let chosen = [1, 10, 100, 1000].map { paths[number / $0 % 10] }

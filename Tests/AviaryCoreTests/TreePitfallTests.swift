@@ -29,7 +29,7 @@ struct TreePitfallTests {
     }
 
     /// ZOOKEEPER-3127: who takes a snapshot must find all of a transaction in it, or nothing.
-    @Test func `H.17: a multi is in the tree, and in its zxid, as a whole`() {
+    @Test func `H.17: a snapshot's nodes and zxid reflect all of a multi or none of it`() {
         var tree = tree()
         let before = tree.snapshot
         let parts = ["/p/a", "/p/b"].map { (path: Path) in
@@ -44,7 +44,7 @@ struct TreePitfallTests {
     /// ZOOKEEPER-3145: in a fuzzy snapshot the nodes may be gone, and the session there, or the other
     /// way round.
     @Test(arguments: [true, false])
-    func `H.18: a session's end may be applied to what it has partly changed`(listed: Bool) throws {
+    func `H.18: replaying a partly applied closeSession gives the same tree`(listed: Bool) throws {
         let end = Txn.closeSession(ephemerals: ["/p/e"])
         var whole = tree()
         whole.apply(header(4, .closeSession), end)
@@ -65,7 +65,7 @@ struct TreePitfallTests {
         #expect(partly.stat(of: parent).pzxid == zxid(1, 4))
     }
 
-    @Test func `H.18: the end of a session without ephemerals has a list as well`() {
+    @Test func `H.18: closeSession logs an empty list for a session without ephemerals`() {
         let harness = CoreHarness()
         let client = harness.client()
         client.send(.closeSession)
@@ -74,7 +74,7 @@ struct TreePitfallTests {
     }
 
     /// ZOOKEEPER-3249.
-    @Test func `H.19: what is applied again takes no version back`() throws {
+    @Test func `H.19: replaying older transactions leaves the parent's stat unchanged`() throws {
         var tree = tree()
         tree.apply(header(4, .create), create("/p/a", cversion: 2))
         tree.apply(header(5, .delete), .delete("/p/a"))
@@ -87,7 +87,7 @@ struct TreePitfallTests {
         #expect(tree.persistedStat(of: parent) == stat)
     }
 
-    @Test func `H.34: a session's number says which server made it, and is never 0 or the least`() {
+    @Test func `H.34: a session id starts with the server id and is never 0 or the minimum`() {
         var now = Now(monotonicMilliseconds: 1_000_000, wallMilliseconds: 0)
         for (server, top) in [(1, 1), (2, 2), (254, 254), (300, 44)] as [(Int64, Int64)] {
             var tracker = SessionTracker(server: ServerID(server), tickMilliseconds: 1, at: now)

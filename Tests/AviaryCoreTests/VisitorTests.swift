@@ -43,7 +43,7 @@ import Testing
         #expect(!harness.isAdministrator([Self.address, Self.bob]))
     }
 
-    @Test func `nodes that name a user are counted`() {
+    @Test func `nodes whose ACL names a user are counted`() {
         let harness = CoreHarness()
         let client = harness.client()
         for path in ["/a", "/b"] {
@@ -54,7 +54,7 @@ import Testing
         #expect(harness.nodeCount(naming: [Self.address]) == 0)
     }
 
-    @Test func `what is below a node is listed before it, if it may be`() throws {
+    @Test func `a subtree is listed children first, subject to ACLs and a limit`() throws {
         let harness = CoreHarness()
         let client = harness.client()
         for path in ["/a", "/a/b", "/a/b/c", "/a/d", "/ab"] {

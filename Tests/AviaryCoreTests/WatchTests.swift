@@ -27,7 +27,7 @@ struct WatchTests {
         #expect(harness.core.watches.isEmpty)
     }
 
-    @Test func `a watch for a missing node hears of its creation`() {
+    @Test func `on a missing node, exists sets a creation watch and getData does not`() {
         let harness = CoreHarness()
         let writer = harness.client()
         let watcher = harness.client()
@@ -38,7 +38,7 @@ struct WatchTests {
         #expect(events(watcher) == [Event(type: .nodeCreated, path: "/a")])
     }
 
-    @Test func `children coming and going are told to who listed them`() {
+    @Test func `a child watch fires when a child is created or deleted`() {
         let harness = CoreHarness()
         let writer = harness.client()
         let watcher = harness.client()
@@ -57,7 +57,7 @@ struct WatchTests {
             ])
     }
 
-    @Test func `a deleted node is told once, however it was watched`() {
+    @Test func `a delete sends one event to a client with both data and child watches`() {
         let harness = CoreHarness()
         let writer = harness.client()
         let watcher = harness.client()
@@ -69,7 +69,7 @@ struct WatchTests {
         #expect(harness.core.watches.count == 0)
     }
 
-    @Test func `who may not read a node is told nothing of it`() {
+    @Test func `a watcher without read permission gets no event`() {
         let harness = CoreHarness()
         let writer = harness.client()
         let watcher = harness.client()
@@ -98,7 +98,7 @@ struct WatchTests {
         #expect(harness.core.watches.isEmpty)
     }
 
-    @Test func `setWatches tells what was missed and arms the rest`() {
+    @Test func `setWatches sends missed events and restores the other watches`() {
         let harness = CoreHarness()
         let writer = harness.client()
         for path in ["/same", "/changed", "/there", "/parent"] { _ = writer.create(path) }
@@ -132,7 +132,7 @@ struct WatchTests {
             ])
     }
 
-    @Test func `a recursive watch sees below it, by whole names`() {
+    @Test func `a recursive watch covers descendants but not siblings with its prefix`() {
         var table = WatchTable(hashSeed: 1)
         _ = table.add(.persistentRecursive, at: Path("/w").bytes.raw, slot: 4)
         func fired(_ type: WatchEventType, _ path: Path) -> [UInt32] {

@@ -8,7 +8,7 @@ import Testing
 /// what came of applying them.
 struct WritesModelTests {
     @Test(arguments: [11, 12, 13, 14] as [UInt64])
-    func `what is predicted is what is applied`(seed: UInt64) {
+    func `digests predicted for random writes match the applied tree`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         let harness = CoreHarness { $0.maximumSessionTimeoutMilliseconds = 1_000_000 }
         var clients = (0..<3).map { _ in harness.client(timeout: 900_000) }

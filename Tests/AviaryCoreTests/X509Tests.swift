@@ -18,7 +18,7 @@ import Testing
         return client
     }
 
-    @Test func `a certificate is an identity, for its own nodes and no others`() throws {
+    @Test func `an x509 ACL admits only its certificate and the super user`() throws {
         let harness = harness()
         let alice = client("CN=alice,O=X", of: harness)
         _ = alice.ask(.create) { $0.writeCreate("/own", acl: [ACL(.all, "auth", "")]) }
@@ -31,15 +31,14 @@ import Testing
         #expect(client("CN=admin,O=X", of: harness).get("/own")?.error == 0)
     }
 
-    @Test func `an entry matches by its text alone`() {
+    @Test func `an x509 ACL entry is compared literally, including spaces`() {
         let harness = harness()
         let alice = client("CN=alice,O=X", of: harness)
         _ = alice.ask(.create) { $0.writeCreate("/n", acl: [ACL(.all, "x509", "CN=alice, O=X")]) }
         #expect(alice.get("/n")?.error == ZooKeeperError.noAuth.rawValue)
     }
 
-    @Test func `to authenticate by x509 adds nothing to a certificate, and is refused without one`()
-    {
+    @Test func `x509 authentication succeeds with a certificate and fails without one`() {
         let harness = harness()
         #expect(client("CN=alice,O=X", of: harness).auth("x509", "")?.error == 0)
         let plain = harness.client()
@@ -54,7 +53,7 @@ import Testing
         #expect(refused == ZooKeeperError.sessionClosedRequireAuth.rawValue)
     }
 
-    @Test func `names are valid in access control lists as in Java`() throws {
+    @Test func `distinguished names in ACLs are validated as in Java`() throws {
         let file = fixture("security/names/valid.tsv")
         let rows = try String(decoding: Data(contentsOf: file), as: UTF8.self).split(
             separator: "\n")
