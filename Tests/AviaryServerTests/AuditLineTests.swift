@@ -18,7 +18,7 @@ import Testing
     }
 
     /// Lines of a live Apache server, from the fields on.
-    @Test func `lines are those of Apache's audit log`() {
+    @Test func `audit lines match Apache's format`() {
         let start = "session=0x1000015d8ed0000\tuser="
         #expect(
             line(.create(flags: 3), "/app/es-0000000003")
@@ -46,7 +46,7 @@ import Testing
                 == start + "127.0.0.1\tip=127.0.0.1\toperation=multiOperation\tresult=failure")
     }
 
-    @Test func `a node's name cannot make a field or a line`() {
+    @Test func `tabs and newlines in a path are escaped in audit lines`() {
         let text = line(.setData, "/a\tresult=success\noperation=x")
         #expect(text.contains("znode=/a\\x09result=success\\x0aoperation=x\tresult=success"))
     }

@@ -16,7 +16,7 @@ struct ClientReportsTests {
         )
     }
 
-    @Test func `each reason has a few warnings a minute, and then a count`() {
+    @Test func `warnings over five a minute for one reason are suppressed and counted`() {
         var reports = ClientReports()
         let text =
             "Too many connections from 10.0.0.7 - max is 60; if its programs need more, raise "
@@ -34,14 +34,14 @@ struct ClientReportsTests {
         #expect(recorder.count(.warning, held) == 1)
     }
 
-    @Test func `an expired session is told in ZooKeeper's words`() {
+    @Test func `a session expiry is logged with ZooKeeper's message`() {
         var reports = ClientReports()
         reports.logExpiry(
             of: SessionID(0x1f), timeoutMilliseconds: 4000, to: recorder.logger, at: 0)
         #expect(recorder.count(.info, "Expiring session 0x1f, timeout of 4000ms exceeded") == 1)
     }
 
-    @Test func `an address of IPv6 stands in brackets before its port`() {
+    @Test func `an IPv6 address with a port is printed in brackets`() {
         #expect(remote.text == "10.0.0.7:4000")
         #expect(RemoteAddress(host: "0:0:0:0:0:0:0:1", port: 5).text == "[0:0:0:0:0:0:0:1]:5")
     }

@@ -32,7 +32,7 @@ import Testing
         #expect(line("", atSeconds: seconds).hasPrefix(expected + ".000Z "))
     }
 
-    @Test func `stays one line whatever a client puts into it`() {
+    @Test func `escapes line breaks and quotes`() {
         #expect(
             line("a\nb", ["k": "x\r\ny=\"1\"", "e": ""])
                 == "1970-01-01T00:00:00.000Z info     a\\nb e=\"\" k=\"x\\r\\ny=\\\"1\\\"\"\n")

@@ -18,7 +18,7 @@ struct DataDirectoryTests {
 
     /// As Apache, which takes the name of the directory as it is configured.
     @Test(arguments: ["data", "logs", "elsewhere"])
-    func `the word for an empty database stands in dataLogDir, wherever version-2 is`(
+    func `the initialize file counts only in dataLogDir, even if version-2 is a symlink`(
         place: String
     ) throws {
         let directory = try TemporaryDirectory()
@@ -39,7 +39,7 @@ struct DataDirectoryTests {
         #expect(files.fileExists(atPath: word) == (place != "logs"))
     }
 
-    @Test func `a standalone server's directory becomes a member's, and keeps its epochs then`()
+    @Test func `a member adopts standalone data, and treats later loss of epochs as damage`()
         throws
     {
         let directory = try TemporaryDirectory()

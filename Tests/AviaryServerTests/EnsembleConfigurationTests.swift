@@ -63,13 +63,12 @@ private func refusal(
         ("b:1:2:observer|a:1:2:Observer;9", "a:1:2|b:1:2:observer"),
         ("a:5:6|a:3:4;9", "a:3:4|a:5:6:participant"),
     ])
-    func `H.41: of several addresses the role is behind the last`(line: String, text: String) throws
-    {
+    func `H.41: the role is written after the last address`(line: String, text: String) throws {
         let member = try #require(try read(["server.1=\(line)"], several: true).0.members.first)
         #expect(member.text == text + ";0.0.0.0:9")
     }
 
-    @Test func `each part reaches its field`() throws {
+    @Test func `id, addresses, role and client address are parsed into their fields`() throws {
         let (ensemble, warnings) = try read([
             "server.10=b:3:4:observer;[::]:5", "server.2=a:1:2",
         ])
@@ -113,7 +112,7 @@ private func refusal(
         ("a:1:2;5;", "has \"\" where the secure client port belongs"),
         ("a:1:2|b:1:2", "has several addresses; write multiAddress.enabled=true too, or keep one"),
     ])
-    func `a line that is not one is refused with advice`(line: String, reason: String) throws {
+    func `a malformed server line is refused with advice`(line: String, reason: String) throws {
         let refusal = try refusal(of: ["", "server.1=\(line)"])
         #expect(refusal.hasPrefix("list.cfg:2: server.1=\(line) \(reason)"))
         #expect(refusal.contains("; ") && !refusal.contains("\n"))
@@ -124,12 +123,14 @@ private func refusal(
         ("a:1:2|", "has \"\" where a host belongs"),
         ("a:1:2|a:1:3", "names a:1 twice; give it another host or port"),
     ])
-    func `several addresses must agree`(line: String, reason: String) throws {
+    func `conflicting roles and empty or repeated addresses are refused`(
+        line: String, reason: String
+    ) throws {
         let refusal = try refusal(of: ["server.1=\(line)"], several: true)
         #expect(refusal.hasPrefix("list.cfg:1: server.1=\(line) \(reason)"))
     }
 
-    @Test func `addresses that no greeting could hold are refused`() throws {
+    @Test func `addresses too long for the initial election message are refused`() throws {
         let host = String(repeating: "a", count: 2100)
         #expect(
             try refusal(of: ["server.1=\(host):1:2"]).hasSuffix(
@@ -137,7 +138,7 @@ private func refusal(
                     + "2048 bytes in all"))
     }
 
-    @Test func `a list that no vote could hold is refused`() throws {
+    @Test func `a member list too long for a vote is refused`() throws {
         let host = String(repeating: "a", count: 2000)
         let client = String(repeating: "b", count: 2000)
         let lines = (0..<140).map { "server.\($0)=\(host)\($0):1:2;\(client)\($0):3" }
@@ -154,13 +155,13 @@ private func refusal(
         ("server.9223372036854775807=a:1:2", "has a number that cannot be a server's"),
         ("server.255=a:1:2", "has a number above 254, which extendedTypesEnabled=true does not"),
     ])
-    func `a number that is not a server's is refused`(line: String, reason: String) throws {
+    func `an invalid server id is refused`(line: String, reason: String) throws {
         #expect(
             try refusal(of: [line], extendedTypes: true).hasPrefix("list.cfg:1: \(line) \(reason)"))
     }
 
     @Test(arguments: ["0", "254", "255", "1000000"])
-    func `a number may be large without extended types`(id: String) throws {
+    func `a server id may exceed 254 without extended types`(id: String) throws {
         #expect(try read(["server.\(id)=a:1:2"]).0.members.first?.id.description == id)
     }
 
@@ -181,7 +182,7 @@ private func refusal(
                 + "could get the same id; write a number from 1 to 254"
         ),
     ])
-    func `H.34: what two members cannot share is refused at the second`(
+    func `H.34: a clash of ids or addresses is refused at the second member's line`(
         line: String, reason: String
     ) throws {
         let refusal = try refusal(of: ["server.1=a:1:2;a:9", line])
@@ -189,7 +190,7 @@ private func refusal(
     }
 
     @Test(arguments: ["0.0.0.0:5", "127.0.0.1:5", "[::]:5", "localhost:5", "[::1]:5"])
-    func `a client address of each machine's own may be the same`(client: String) throws {
+    func `members may share a wildcard or loopback client address`(client: String) throws {
         let lines = ["server.1=a:1:2;\(client)", "server.2=b:1:2;\(client)"]
         #expect(try read(lines).0.members.count == 2)
     }
@@ -265,7 +266,7 @@ private func refusal(
             "and the other groups have no weight, so there can be no quorum; give a server"
         ),
     ])
-    func `lines that make no quorum are refused`(lines: String, reason: String) throws {
+    func `invalid group and weight lines are refused`(lines: String, reason: String) throws {
         let refusal = try refusal(of: Self.three + ["server.4=d:1:2:observer", lines])
         let last = lines.split(separator: "\n").last ?? ""
         let number = 4 + lines.split(separator: "\n").count
@@ -304,7 +305,7 @@ private func refusal(
         }
     }
 
-    @Test func `every captured text is read and written as it came`() throws {
+    @Test func `every recorded configuration round-trips unchanged`() throws {
         let texts = try Self.captured
         #expect(texts.count == 6)
         for text in texts {
@@ -318,7 +319,7 @@ private func refusal(
         }
     }
 
-    @Test func `H.40: members are in the order of their numbers, and text is UTF-8`() throws {
+    @Test func `H.40: members are sorted by numeric id, and the text is UTF-8`() throws {
         let lines = ["server.10=\u{E9}:1:2", "server.9=b:1:2"]
         #expect(
             try read(lines, version: Zxid(0x1_0000_000D)).0.text

@@ -33,7 +33,7 @@ struct FairQueueTests {
         #expect(flood.turns(1100).count { $0 == 1 } == 100)
     }
 
-    @Test func `a quiet client goes before fifty that flood`() {
+    @Test func `a quiet client is served ahead of 50 flooding clients`() {
         var flood = Flood(costs: (0..<50).map { 500 + $0 } + [1])
         for client in 0..<50 { flood.join(client) }
         _ = flood.turns(325)
@@ -42,7 +42,7 @@ struct FairQueueTests {
     }
 
     /// Equal turns begin at the same virtual time, so by start times the quiet client would wait for a whole round.
-    @Test func `a quiet client goes before floods that keep in step, again and again`() {
+    @Test func `a quiet client is repeatedly served ahead of floods of equal cost`() {
         var flood = Flood(costs: [Int](repeating: 500, count: 50) + [1])
         for client in 0..<50 { flood.join(client) }
         _ = flood.turns(110)
@@ -58,7 +58,7 @@ struct FairQueueTests {
         #expect(flood.turns(10).count { $0 == 0 } >= 4)
     }
 
-    @Test func `a huge request silences its client for a bounded time`() {
+    @Test func `a huge request delays its client's next turn for a bounded time`() {
         var flood = Flood(costs: [1_000_000, 100])
         flood.join(0)
         flood.join(1)

@@ -3,7 +3,7 @@ import Testing
 @testable import AviaryServer
 
 @Suite struct HealthTests {
-    @Test func `the first failure is news, and it is told again every ten seconds`() {
+    @Test func `a persistent failure is reported at once and then every ten seconds`() {
         var health = Health()
         var told: [Int64] = []
         var news: [Int64] = []
@@ -19,7 +19,7 @@ import Testing
         #expect(!isInTrouble)
     }
 
-    @Test func `a disk that does not answer for five seconds is stalled, and that is news once`() {
+    @Test func `a disk that is busy for over five seconds is reported as stalled once`() {
         var health = Health()
         health.busySince = 1000
         let looks = [Int64(2000), 6000, 6001, 9000].map { health.newlyStalled(at: $0) }

@@ -50,8 +50,7 @@ final class ListeningSocketsTests {
         for channel in sockets.channels { try await channel.close() }
     }
 
-    @Test func `an address that is another machine's does not keep the others closed`() async throws
-    {
+    @Test func `a non-local or unknown host does not prevent binding the others`() async throws {
         let port = reserved.number
         // Too long for a name server to be asked.
         let unknown = String(repeating: "a", count: 64)
@@ -69,7 +68,7 @@ final class ListeningSocketsTests {
     }
 
     @Test(arguments: ["0.0.0.0", "::"])
-    func `all addresses are one socket, which takes IPv4`(host: String) async throws {
+    func `a wildcard address opens one socket, which accepts IPv4`(host: String) async throws {
         let port = reserved.number
         let sockets = try await open([.init("127.0.0.1", port), .init(host, port)])
         #expect(sockets.channels.count == 1)

@@ -58,7 +58,7 @@ struct MemberExchangeTests {
         return bytes
     }
 
-    @Test func `a called member answers as Apache's does`() throws {
+    @Test func `the accepting member's SASL packets match Apache's`() throws {
         let recording = try Self.recording()
         var member = try Self.acceptance()
         for (said, answer) in [(recording[0], recording[1]), (recording[2], recording[3])] {
@@ -70,7 +70,7 @@ struct MemberExchangeTests {
         }
     }
 
-    @Test func `a calling member says what Apache's does`() throws {
+    @Test func `the connecting member's SASL packets match Apache's`() throws {
         let recording = try Self.recording()
         var member = CallingMember(
             DigestMD5Client(
@@ -86,7 +86,7 @@ struct MemberExchangeTests {
         #expect(proof == ByteBuffer(string: "what follows"))
     }
 
-    @Test func `the initial message goes on to the link, with what follows the exchange`() throws {
+    @Test func `the initial message and the bytes after the exchange are passed on`() throws {
         let recording = try Self.recording()
         var member = try Self.acceptance(isElection: true)
         var bytes = Self.initialMessage
@@ -99,7 +99,7 @@ struct MemberExchangeTests {
             bytes == ByteBuffer(bytes: Self.initialMessage.readableBytesView + Array("votes".utf8)))
     }
 
-    @Test func `who does not authenticate is heard unless that is required`() throws {
+    @Test func `an unauthenticated peer is accepted unless SASL is required`() throws {
         var plain = Self.initialMessage
         plain.writeInteger(Int32(40))
         var bytes = plain
@@ -110,7 +110,7 @@ struct MemberExchangeTests {
         #expect(throws: MemberRefusal.self) { try strict.take(&bytes, isEnd: false) }
     }
 
-    @Test func `a server that only asks to be called is heard when it has left`() throws {
+    @Test func `an initial message followed by EOF is accepted unless SASL is required`() throws {
         var bytes = Self.initialMessage
         var tolerant = try Self.acceptance(isRequired: false, isElection: true)
         #expect(try tolerant.take(&bytes, isEnd: false) == MemberExchangeStep())
@@ -120,7 +120,7 @@ struct MemberExchangeTests {
         #expect(try strict.take(&bytes, isEnd: true) == MemberExchangeStep())
     }
 
-    @Test func `another password is refused, and the caller hears of it`() throws {
+    @Test func `a wrong password is refused with a failure packet`() throws {
         let recording = try Self.recording()
         var member = try Self.acceptance(password: "other")
         var bytes = recording[0]

@@ -24,7 +24,7 @@ struct MembershipFilesTests {
         try EnsembleConfiguration(received: text)
     }
 
-    @Test func `entries go, with the lines that continue them, and everything else stays`() {
+    @Test func `removing keys drops their continuation lines and keeps all other lines`() {
         let text = PropertiesText.text(Self.lines) { ["dataDir", "server.1"].contains($0) }
         #expect(
             text == """
@@ -38,7 +38,7 @@ struct MembershipFilesTests {
         #expect(PropertiesText.text(Self.lines) { _ in false } == Self.lines)
     }
 
-    @Test func `decided members get a file of their own, and proposed ones another`() throws {
+    @Test func `committed and proposed memberships are saved to separate dynamic files`() throws {
         let directory = FileManager.default.temporaryDirectory.appending(
             path: "aviary-\(UUID())", directoryHint: .isDirectory)
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)

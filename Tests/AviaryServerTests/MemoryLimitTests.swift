@@ -6,7 +6,7 @@ import Testing
 @Suite struct MemoryLimitTests {
     private static let version2 = "30 25 0:26 / /sys/fs/cgroup rw shared:4 - cgroup2 cgroup2 rw"
 
-    @Test func `the limit of a systemd unit may be that of its slice`() {
+    @Test func `a systemd unit's limit files include those of its parent cgroups`() {
         let limit = MemoryLimit(groups: "0::/system.slice/aviary.service\n", mounts: Self.version2)
         #expect(
             limit.files
@@ -16,7 +16,7 @@ import Testing
                 ].flatMap { ["\($0)/memory.max", "\($0)/memory.high"] })
     }
 
-    @Test func `a container's mount of version 1 begins at its own group`() {
+    @Test func `a container's cgroup v1 limit file is at the root of its memory mount`() {
         let mounts = """
             37 36 0:33 /docker/a1 /sys/fs/cgroup/cpu ro - cgroup cgroup rw,cpu,cpuacct
             40 36 0:36 /docker/a1 /sys/fs/cgroup/memory ro master:9 - cgroup cgroup rw,memory
@@ -32,7 +32,7 @@ import Testing
         #expect(MemoryLimit(groups: groups, mounts: Self.version2).bytes == Memory.machineBytes)
     }
 
-    @Test func `the log warns once for each step, and again after the use has fallen`() {
+    @Test func `memory use is reported once per threshold, and again after it has fallen`() {
         var warning = MemoryWarning()
         let warned = [10, 59, 60, 61, 58, 62, 75, 79, 80, 49, 63].filter {
             warning.isDue(percent: $0)

@@ -5,7 +5,7 @@ import Zab
 @testable import AviarySystem
 
 struct MonitorTextTests {
-    @Test func `values about a namespace or a learner have its name before theirs`() {
+    @Test func `per-namespace metrics are prefixed with the namespace`() {
         var metrics = Metrics()
         var summary = Distribution()
         for value in [3, 4] { summary.add(Int64(value)) }
@@ -24,14 +24,14 @@ struct MonitorTextTests {
     }
 
     /// Telegraf gives up at the first line that is no key and value.
-    @Test func `names that clients choose leave each line a key and a value`() {
+    @Test func `whitespace and non-ASCII characters in metric names become underscores`() {
         var metrics = Metrics()
         metrics.counter("quota_exceeded_error_per_namespace", 1, of: "my app\t2 ü")
         #expect(
             MonitorText(metrics).text == "zk_my_app_2___quota_exceeded_error_per_namespace\t1\n")
     }
 
-    @Test func `the date of a build is written as monitoring reads it`() {
+    @Test func `the build date is converted to ISO 8601`() {
         #expect(AviaryVersion.isoDate("Feb  1 2026") == "2026-02-01")
         #expect(AviaryVersion.isoDate("Dec 23 2026") == "2026-12-23")
     }

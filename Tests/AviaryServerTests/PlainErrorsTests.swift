@@ -21,13 +21,13 @@ struct PlainErrorsTests {
 
     private struct POSIXError: Error {}
 
-    @Test func `a refused connection is called that`() async throws {
+    @Test func `a refused connection is described as Connection refused`() async throws {
         // Not one that was free a moment ago: another test may have it by now.
         let error = try await failure(toConnectTo: "127.0.0.1", 1)
         #expect(plainText(of: error) == "Connection refused")
     }
 
-    @Test func `a name without an address is named`() async throws {
+    @Test func `a failed look-up names the host and not the library's error type`() async throws {
         // Too long for a name server to be asked.
         let name = String(repeating: "a", count: 64)
         let text = plainText(of: try await failure(toConnectTo: name, 1))
@@ -46,7 +46,9 @@ struct PlainErrorsTests {
         ),
         (.absentAddress, "set an address"),
     ])
-    func `advice fits the reason`(reason: ListeningSockets.Failure.Reason, beginning: String) {
+    func `advice on a failed bind depends on the cause`(
+        reason: ListeningSockets.Failure.Reason, beginning: String
+    ) {
         let failure = ListeningSockets.Failure(
             endpoint: .init("127.0.0.1", 80), reason: reason, description: "")
         let advice = failure.advice(port: "set a port", address: "set an address")

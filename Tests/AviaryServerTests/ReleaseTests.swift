@@ -19,7 +19,7 @@ struct ReleaseTests {
     }
 
     @Test(arguments: try releases)
-    func `a server starts on what a release wrote, and has exactly its tree`(
+    func `a server starts on an earlier release's data and loads the same tree`(
         release: String
     ) async throws {
         let folder = Self.folder.appending(path: release)

@@ -39,7 +39,7 @@ import Testing
         #expect(second == .authenticated(user: "chris", token: proof))
     }
 
-    @Test func `a password that is given itself is compared as a client's proof`() {
+    @Test func `a plaintext password is verified against the SASL users`() {
         var policy = SASLPolicy()
         #expect(policy.isCorrect(user: "bob", password: "secret") == nil)
         let passwords: [ByteString: ByteString] = ["bob": "secret", "a \"b\" \\": "pässword ☃"]
@@ -56,7 +56,7 @@ import Testing
         }
     }
 
-    @Test func `a response counts once`() {
+    @Test func `a replayed response is refused`() {
         var exchange = exchange()
         _ = exchange.step([])
         _ = exchange.step([UInt8](response.utf8))
@@ -84,7 +84,7 @@ import Testing
         #expect(answer(response + "," + String(repeating: " ", count: 5000)) == .refused)
     }
 
-    @Test func `blanks and quoted characters are read as RFC 2831 has them`() {
+    @Test func `whitespace and backslash escapes are parsed as in RFC 2831`() {
         let blank = response.replacing(",", with: " , ")
             .replacing("\"chris\"", with: "\"ch\\ris\"")
         guard case .authenticated("chris", _) = answer(blank) else {
@@ -106,7 +106,7 @@ import Testing
         };
         """
 
-    @Test func `users of a JAAS file are those of the section that is asked for`() throws {
+    @Test func `users are read from the requested section of a JAAS file`() throws {
         let users = try SASLUsers.parse(jaas: jaas, section: "Server", file: "jaas.conf")
         #expect(users == ["super": "adminsecret", "bob": "bob\"s; }"])
     }
@@ -162,7 +162,7 @@ import Testing
         #expect(members == ["a": "new", "b": "two"])
     }
 
-    @Test func `a file for members alone is a reason to warn only if there are none`() throws {
+    @Test func `a quorum-only JAAS file causes a warning unless members use JAAS`() throws {
         let directory = try TemporaryDirectory()
         let file = directory.path + "/jaas.conf"
         try "QuorumServer { org.example.Module required; };".write(
@@ -188,7 +188,7 @@ import Testing
         }
     }
 
-    @Test func `our own file has a user and a password a line`() throws {
+    @Test func `a users file has one user and password per line`() throws {
         let text = "# users\nbob:se:cret\r\n\n  \nali\u{e9}:p\n"
         let users = try SASLUsers.parse(lines: text, file: "users")
         #expect(users == ["bob": "se:cret", "ali\u{e9}": "p"])
@@ -203,7 +203,7 @@ import Testing
             "users: names no user, so nobody could authenticate; add one, or take the key out"
         ),
     ])
-    func `a mistake in our own file is told with its line`(text: String, message: String) {
+    func `an error in a users file is reported with its location`(text: String, message: String) {
         #expect {
             try SASLUsers.parse(lines: text, file: "users")
         } throws: { error in

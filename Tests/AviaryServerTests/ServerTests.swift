@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 struct ServerTests {
-    @Test func `what was acknowledged is there after a restart, and so is the session`()
+    @Test func `acknowledged writes and sessions survive a restart`()
         async throws
     {
         let directory = try TemporaryDirectory()
@@ -23,7 +23,7 @@ struct ServerTests {
         }
     }
 
-    @Test func `a directory that is in use is refused with a way out`() async throws {
+    @Test func `a data directory in use by another server is refused`() async throws {
         let directory = try TemporaryDirectory()
         try await withServer(in: directory.path) { _ in
             let error = await #expect(throws: LaunchError.self) {
@@ -34,7 +34,7 @@ struct ServerTests {
         }
     }
 
-    @Test func `a server that has stopped leaves its directory to the next`() async throws {
+    @Test func `a stopped server releases its data directory`() async throws {
         let directory = try TemporaryDirectory()
         var first: Server?
         try await withServer(in: directory.path) { first = $0 }
@@ -42,7 +42,7 @@ struct ServerTests {
         _ = first
     }
 
-    @Test func `words are answered with their text and a closed connection`() async throws {
+    @Test func `a four-letter word is answered and the connection closed`() async throws {
         let directory = try TemporaryDirectory()
         try await withServer(in: directory.path) { server in
             for (word, beginning) in [
@@ -58,7 +58,7 @@ struct ServerTests {
         }
     }
 
-    @Test func `a word in pieces is answered, one that is not allowed is named`() async throws {
+    @Test func `a fragmented four-letter word is checked against the whitelist`() async throws {
         let directory = try TemporaryDirectory()
         try await withServer(in: directory.path, fourLetterWords: .words([])) { server in
             let socket = try RawSocket(port: server.port)
@@ -71,7 +71,7 @@ struct ServerTests {
         }
     }
 
-    @Test func `many large replies to one read do not need memory for all at once`() async throws {
+    @Test func `200 pipelined reads of a 1 MB node are all answered`() async throws {
         let directory = try TemporaryDirectory()
         try await withServer(in: directory.path) { server in
             let socket = try RawSocket(port: server.port)

@@ -12,7 +12,7 @@ struct TextTests {
         ("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="),
         ("fooba", "Zm9vYmE="), ("foobar", "Zm9vYmFy"),
     ])
-    func `base64 is that of RFC 4648`(plain: String, encoded: String) {
+    func `base64 matches the test vectors of RFC 4648`(plain: String, encoded: String) {
         #expect(Base64.encode(Array(plain.utf8)).description == encoded)
     }
 
@@ -31,7 +31,7 @@ struct TextTests {
     }
 
     /// Files as Notepad saves them, and with comments in another encoding.
-    @Test func `a mark before the text is no part of it, and a zoo.cfg may be Latin-1`() throws {
+    @Test func `a byte-order mark is stripped, and Latin-1 is read only if allowed`() throws {
         let directory = try TemporaryDirectory()
         let file = "\(directory.path)/text"
         try Data([0xEF, 0xBB, 0xBF] + Array("1\n".utf8)).write(to: URL(filePath: file))

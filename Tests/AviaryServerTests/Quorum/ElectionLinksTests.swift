@@ -15,7 +15,7 @@ struct ElectionLinksTests {
     }
 
     @Test(arguments: [(1, 2), (2, 1)])
-    func `votes go both ways, whichever of two servers speaks first`(
+    func `votes flow both ways, whichever server sends first`(
         first: Int, second: Int
     ) async throws {
         let peers = [try await LinkPeer(1), try await LinkPeer(2)]
@@ -29,7 +29,7 @@ struct ElectionLinksTests {
         }
     }
 
-    @Test func `three servers that all speak at once hear each other`() async throws {
+    @Test func `three servers that vote simultaneously receive each other's votes`() async throws {
         let peers = [try await LinkPeer(1), try await LinkPeer(2), try await LinkPeer(3)]
         try await withPeers(peers[0], peers[1], peers[2]) {
             for peer in peers {
@@ -53,7 +53,7 @@ struct ElectionLinksTests {
         }
     }
 
-    @Test func `servers that listen on all addresses are reached at one`() async throws {
+    @Test func `a server listening on all addresses receives votes`() async throws {
         let settings = PeerLinkSettings.test.with {
             $0.listensOnAllAddresses = true
             $0.tcpKeepAlive = true
@@ -65,7 +65,7 @@ struct ElectionLinksTests {
         }
     }
 
-    @Test func `a vote for oneself is heard without a connection`() async throws {
+    @Test func `a vote sent to oneself is delivered without a connection`() async throws {
         let peer = try await LinkPeer(1)
         try await withPeers(peer) {
             try await peer.order(.vote(.round(3), to: ServerID(1)))
@@ -73,7 +73,7 @@ struct ElectionLinksTests {
         }
     }
 
-    @Test func `H.39, H.56: the smaller id introduces itself in one piece and waits to be called`()
+    @Test func `H.39, H.56: the smaller id sends its header in one write and awaits a callback`()
         async throws
     {
         let larger = try RawPort()
@@ -115,7 +115,7 @@ struct ElectionLinksTests {
         }
     }
 
-    @Test func `H.39: all addresses are told only where that is allowed`() async throws {
+    @Test func `H.39: with sendsAllAddresses every address is announced`() async throws {
         let smaller = try RawPort()
         let peer = try await LinkPeer(2, .test.with { $0.sendsAllAddresses = true }, addresses: 2)
         try await withPeers(peer) {
@@ -145,7 +145,7 @@ struct ElectionLinksTests {
         }
     }
 
-    @Test func `where a member says only "all addresses", its own line tells where it is`()
+    @Test func `a member announcing a wildcard or no address is dialed at its configured one`()
         async throws
     {
         let member = try RawPort()
@@ -188,7 +188,7 @@ struct ElectionLinksTests {
         }
     }
 
-    @Test func `only what waits is sent on a new connection, not also what was sent before`()
+    @Test func `a new connection gets the newest pending vote and no older ones`()
         async throws
     {
         let peer = try await LinkPeer(1)
@@ -215,7 +215,7 @@ struct ElectionLinksTests {
         }
     }
 
-    @Test func `a server that does not read is sent only the newest when it reads again`()
+    @Test func `a slow reader skips superseded votes and receives the newest`()
         async throws
     {
         let count: Int64 = 60
@@ -239,7 +239,7 @@ struct ElectionLinksTests {
         }
     }
 
-    @Test func `while a connection is made no second is begun`() async throws {
+    @Test func `votes sent while connecting do not open a second connection`() async throws {
         let smaller = try RawPort()
         let peer = try await LinkPeer(2)
         try await withPeers(peer) {
@@ -257,7 +257,7 @@ struct ElectionLinksTests {
         }
     }
 
-    @Test func `a larger id that called before it was asked calls again, and was never lost`()
+    @Test func `a larger id that reconnects after crossed dials is not reported lost`()
         async throws
     {
         let larger = try RawPort()
@@ -281,7 +281,7 @@ struct ElectionLinksTests {
         }
     }
 
-    @Test func `a larger id that called and does not call again is lost when its time is over`()
+    @Test func `after crossed dials, a larger id that does not reconnect in time is lost`()
         async throws
     {
         let larger = try RawPort()
@@ -301,7 +301,7 @@ struct ElectionLinksTests {
         }
     }
 
-    @Test func `a server that cannot be reached is one warning, and one attempt at a time`()
+    @Test func `an unreachable server is dialed one attempt at a time, with one warning`()
         async throws
     {
         let peer = try await LinkPeer(1)
@@ -323,7 +323,7 @@ struct ElectionLinksTests {
         }
     }
 
-    @Test func `a port that is taken is told with what to do`() async throws {
+    @Test func `an election port in use fails startup with advice`() async throws {
         let taken = try RawPort()
         let peer = try await LinkPeer(1)
         try await withPeers(peer) {
@@ -334,7 +334,7 @@ struct ElectionLinksTests {
         }
     }
 
-    @Test func `a server that is not among its members does not start`() async throws {
+    @Test func `a server missing from the member list does not start`() async throws {
         let peer = try await LinkPeer(1)
         try await withPeers(peer) {
             let failure = try await peer.startAgain(on: 0, as: ServerID(5))
@@ -348,12 +348,12 @@ struct ElectionLinksTests {
         ("host", nil), (":1", nil), ("[]:1", nil), ("host:0", nil), ("host:65536", nil),
         ("host:x", nil), ("", nil),
     ])
-    func `an address is a host and a port`(text: String, expected: String?) {
+    func `an endpoint parses only with a host and a valid port`(text: String, expected: String?) {
         #expect(PeerAddress.Endpoint(ByteString(text))?.description == expected)
     }
 
     @Test(arguments: ["0.0.0.0:1", "[::]:1", "[0:0:0:0:0:0:0:0]:1"])
-    func `an address may name no machine`(text: String) {
+    func `all-zero IPv4 and IPv6 addresses are wildcards`(text: String) {
         #expect(PeerAddress.Endpoint(ByteString(text))?.isWildcard == true)
     }
 }

@@ -71,7 +71,9 @@ struct MemberTLSTests {
     @Test(arguments: [
         ["portUnification=true"], ["portUnification=true", "sslQuorum=true"],
     ])
-    func `a member on its way to TLS hears those that do without`(lines: [String]) async throws {
+    func `portUnification works with a plaintext peer unless sslQuorum is on`(lines: [String])
+        async throws
+    {
         let tls = try Self.tls("server.pem", lines.joined(separator: "\n"))
         let (one, two) = try await Self.pair(nil, tls)
         try await withPeers(one, two) {
@@ -88,7 +90,7 @@ struct MemberTLSTests {
         }
     }
 
-    @Test func `a member with TLS alone does not hear others`() async throws {
+    @Test func `a TLS-only member rejects plaintext connections`() async throws {
         let (one, two) = try await Self.pair(try Self.tls("server.pem", "sslQuorum=true"), nil)
         try await withPeers(one, two) {
             let link = try RawLink(connectingTo: one.electionPort)
@@ -107,7 +109,7 @@ struct MemberTLSTests {
         ("server-otherca.pem", "", false), ("server-expired.pem", "", false),
         ("server-chain.pem", "", true), ("server-ec.pem", "", true),
     ])
-    func `a certificate is for both roles and for the member's host`(
+    func `a member's certificate must be valid for both TLS roles and for its host`(
         certificate: String, line: String, isLetIn: Bool
     ) async throws {
         let (caller, called) = try await Self.pair(
@@ -131,7 +133,7 @@ struct MemberTLSTests {
         #expect(error?.message.contains("ssl.quorum.keyStore.location is not set") == true)
     }
 
-    @Test func `a caller that says nothing is sent away in time`() async throws {
+    @Test func `a silent connection is closed after the TLS detection timeout`() async throws {
         let tls = try Self.tls(
             "server.pem", "sslQuorum=true", "ssl.quorum.handshakeDetectionTimeoutMillis=50")
         let peer = try await LinkPeer(1, tls: tls)
@@ -143,7 +145,7 @@ struct MemberTLSTests {
         }
     }
 
-    @Test func `so many handshakes go on at once and no more`() async throws {
+    @Test func `a connection over the limit of concurrent handshakes is closed`() async throws {
         let settings = PeerLinkSettings.test.with { $0.maximumUnidentified = 2 }
         let peer = try await LinkPeer(
             1, settings, tls: try Self.tls("server.pem", "sslQuorum=true"))

@@ -25,8 +25,7 @@ struct QuorumLinksTests {
         ByteBuffer(repeating: 7, count: length)
     }
 
-    @Test func `H.58: what each says is heard by the other, in order, however large`() async throws
-    {
+    @Test func `H.58: small and large packets arrive in order in both directions`() async throws {
         let (learner, leader) = (try await LinkPeer(1), try await LinkPeer(2))
         try await withPeers(learner, leader) {
             try await leader.order(.listen)
@@ -68,7 +67,7 @@ struct QuorumLinksTests {
         }
     }
 
-    @Test func `commits that come together are heard as one, before what is no proposal`()
+    @Test func `consecutive commits are merged and delivered before the next non-proposal`()
         async throws
     {
         let (learner, leader) = (try await LinkPeer(1), try await LinkPeer(2))
@@ -98,7 +97,7 @@ struct QuorumLinksTests {
     }
 
     /// One of an epoch's beginning answers something else than a proposal.
-    @Test func `acknowledgements that come together are heard as one`() async throws {
+    @Test func `consecutive acks are merged, except for an epoch's first`() async throws {
         let (learner, leader) = (try await LinkPeer(1), try await LinkPeer(2))
         try await withPeers(learner, leader) {
             try await leader.order(.listen)
@@ -118,7 +117,7 @@ struct QuorumLinksTests {
         }
     }
 
-    @Test func `learners are told apart`() async throws {
+    @Test func `each learner receives only the messages for its link`() async throws {
         let (one, two) = (try await LinkPeer(1), try await LinkPeer(2))
         let leader = try await LinkPeer(3)
         try await withPeers(one, two, leader) {
@@ -151,7 +150,7 @@ struct QuorumLinksTests {
         }
     }
 
-    @Test func `a leader that cannot be reached is lost, and one warning`() async throws {
+    @Test func `an unreachable leader is reported lost, with one warning`() async throws {
         let learner = try await LinkPeer(1)
         try await withPeers(learner) {
             try await learner.know(
@@ -167,7 +166,7 @@ struct QuorumLinksTests {
         }
     }
 
-    @Test func `the log that is read is told for a link that is there, and for no other`()
+    @Test func `the result of a log read is delivered only for an open link`()
         async throws
     {
         let proposals = [Proposal(zxid: Zxid(5), bytes: Self.entry(3))]
@@ -191,8 +190,7 @@ struct QuorumLinksTests {
 
     // MARK: Before a leader leads
 
-    @Test func `a learner that is early waits, and is heard when the leader listens`() async throws
-    {
+    @Test func `an early learner is parked until the leader listens`() async throws {
         let (learner, leader) = (try await LinkPeer(1), try await LinkPeer(2))
         try await withPeers(learner, leader) {
             try await Self.connect(learner, to: leader)
@@ -209,7 +207,7 @@ struct QuorumLinksTests {
         }
     }
 
-    @Test func `a learner that is too early is sent away when its time is over`() async throws {
+    @Test func `a parked learner is disconnected after the parking timeout`() async throws {
         let leader = try await LinkPeer(2, .test.with { $0.parkingTime = .milliseconds(30) })
         try await withPeers(leader) {
             #expect(try RawLink(connectingTo: leader.quorumPort).isClosed)
@@ -219,7 +217,7 @@ struct QuorumLinksTests {
         }
     }
 
-    @Test func `a server that follows has no learners, and may have them again when it does not`()
+    @Test func `a server refuses learners while it follows, and accepts them afterwards`()
         async throws
     {
         let (other, leader) = (try await LinkPeer(1), try await LinkPeer(2))
@@ -239,7 +237,7 @@ struct QuorumLinksTests {
 
     // MARK: The end of a link
 
-    @Test func `a learner that is told to go hears it, and its leader does not`() async throws {
+    @Test func `when a leader disconnects a learner, only the learner is notified`() async throws {
         let (one, two) = (try await LinkPeer(1), try await LinkPeer(2))
         let leader = try await LinkPeer(3)
         try await withPeers(one, two, leader) {
@@ -273,7 +271,7 @@ struct QuorumLinksTests {
         try await peer.run { _ in }
     }
 
-    @Test func `a leader that is left hears it once, and its learner does not`() async throws {
+    @Test func `when a learner disconnects, only the leader is notified, once`() async throws {
         let (learner, leader) = (try await LinkPeer(1), try await LinkPeer(2))
         try await withPeers(learner, leader) {
             try await leader.order(.listen)
@@ -289,7 +287,7 @@ struct QuorumLinksTests {
         }
     }
 
-    @Test func `an order to leave while the connection is made ends it without a word`()
+    @Test func `disconnecting while a connection is being opened emits no event`()
         async throws
     {
         let (learner, leader) = (try await LinkPeer(1), try await LinkPeer(2))
@@ -306,7 +304,7 @@ struct QuorumLinksTests {
         }
     }
 
-    @Test func `a link that is over says nothing more, however much was on its way`() async throws {
+    @Test func `a closed link does not deliver the packets still in flight`() async throws {
         let learner = try await LinkPeer(1) { event in
             event.words.contains("1 orders commit 1") ? [.disconnectLeader(LinkID(1))] : []
         }
@@ -330,7 +328,7 @@ struct QuorumLinksTests {
         }
     }
 
-    @Test func `both sides hear of a connection that breaks, once`() async throws {
+    @Test func `a leader is notified once when its learner stops`() async throws {
         let (learner, leader) = (try await LinkPeer(1), try await LinkPeer(2))
         try await withPeers(leader) {
             try await leader.order(.listen)

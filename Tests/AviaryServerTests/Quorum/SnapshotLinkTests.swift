@@ -32,7 +32,7 @@ struct SnapshotLinkTests {
         return tree.snapshot
     }
 
-    @Test func `a tree comes whole, and what is sent after it comes after it`() async throws {
+    @Test func `a snapshot arrives complete and before later packets`() async throws {
         let snapshot = Self.snapshot()
         let (one, two) = (try await LinkPeer(1), try await LinkPeer(2))
         try await withPeers(one, two) {
@@ -81,7 +81,7 @@ struct SnapshotLinkTests {
         }
     }
 
-    @Test func `no more of a tree is made than the other side takes`() async throws {
+    @Test func `a snapshot is serialized only as fast as the receiver reads`() async throws {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let loop = group.next()
         let port = try RawPort()
@@ -158,7 +158,7 @@ struct SnapshotLinkTests {
         }
     }
 
-    @Test func `a learner that leaves in the middle of a tree ends it`() async throws {
+    @Test func `a learner that disconnects during a snapshot is reported lost`() async throws {
         let snapshot = Self.snapshot()
         let leader = try await LinkPeer(2)
         try await withPeers(leader) {

@@ -9,7 +9,7 @@ import Zab
 
 /// What anybody may send to an election port, and what it costs.
 struct UnidentifiedElectionLinkTests {
-    @Test func `a frame of a length that cannot be ends the link`() async throws {
+    @Test func `an invalid frame length closes the link`() async throws {
         let peer = try await LinkPeer(1)
         try await withPeers(peer) {
             for length in [Int32(0), -1, 524_289, .max] {
@@ -23,7 +23,7 @@ struct UnidentifiedElectionLinkTests {
         }
     }
 
-    @Test func `the longest frame is read`() async throws {
+    @Test func `a frame of the maximum length is accepted`() async throws {
         let peer = try await LinkPeer(1)
         try await withPeers(peer) {
             let link = try RawLink(connectingTo: peer.electionPort)
@@ -33,7 +33,7 @@ struct UnidentifiedElectionLinkTests {
         }
     }
 
-    @Test func `a vote that makes no sense is dropped, and the next is heard`() async throws {
+    @Test func `a malformed vote is dropped, and the next is delivered`() async throws {
         let peer = try await LinkPeer(1)
         try await withPeers(peer) {
             let link = try RawLink(connectingTo: peer.electionPort)
@@ -51,7 +51,7 @@ struct UnidentifiedElectionLinkTests {
         }
     }
 
-    @Test func `bytes that come one by one are put together`() async throws {
+    @Test func `messages sent one byte at a time are reassembled`() async throws {
         let peer = try await LinkPeer(1)
         try await withPeers(peer) {
             let link = try RawLink(connectingTo: peer.electionPort)
@@ -68,7 +68,7 @@ struct UnidentifiedElectionLinkTests {
         }
     }
 
-    @Test func `half a frame at the end of a connection is nothing`() async throws {
+    @Test func `a partial frame is discarded when the connection closes`() async throws {
         let peer = try await LinkPeer(1)
         try await withPeers(peer) {
             try await peer.know(
@@ -82,7 +82,7 @@ struct UnidentifiedElectionLinkTests {
         }
     }
 
-    @Test func `what is no introduction is not listened to`() async throws {
+    @Test func `an invalid initial message closes the connection`() async throws {
         let peer = try await LinkPeer(1)
         try await withPeers(peer) {
             let http = try RawLink(connectingTo: peer.electionPort)
@@ -98,7 +98,7 @@ struct UnidentifiedElectionLinkTests {
         }
     }
 
-    @Test func `a server with the same id is sent away`() async throws {
+    @Test func `a peer that claims this server's id is disconnected`() async throws {
         let peer = try await LinkPeer(3)
         try await withPeers(peer) {
             let link = try RawLink(connectingTo: peer.electionPort)
@@ -108,7 +108,7 @@ struct UnidentifiedElectionLinkTests {
         }
     }
 
-    @Test func `so many strangers are let in and no more, until one goes`() async throws {
+    @Test func `unidentified connections are capped until one identifies itself`() async throws {
         let peer = try await LinkPeer(1, .test.with { $0.maximumUnidentified = 3 })
         try await withPeers(peer) {
             var unidentified: [RawLink] = []
@@ -131,7 +131,7 @@ struct UnidentifiedElectionLinkTests {
         }
     }
 
-    @Test func `a stranger that says nothing is sent away in time`() async throws {
+    @Test func `a connection with no complete initial message times out`() async throws {
         let peer = try await LinkPeer(
             1, .test.with { $0.electionHandshakeTimeout = .milliseconds(50) })
         try await withPeers(peer) {
@@ -142,7 +142,7 @@ struct UnidentifiedElectionLinkTests {
         }
     }
 
-    @Test func `so many servers that are not members are kept and no more`() async throws {
+    @Test func `non-members over the limit are refused, but members are not`() async throws {
         let peer = try await LinkPeer(1, .test.with { $0.maximumOutsiders = 2 })
         try await withPeers(peer) {
             try await peer.know(
@@ -173,7 +173,7 @@ struct UnidentifiedElectionLinkTests {
         }
     }
 
-    @Test func `servers without an id of their own are told apart`() async throws {
+    @Test func `servers with the wildcard id get distinct negative ids`() async throws {
         let back = try RawPort()
         let peer = try await LinkPeer(1)
         try await withPeers(peer) {

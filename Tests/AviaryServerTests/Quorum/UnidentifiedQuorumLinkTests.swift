@@ -14,7 +14,7 @@ struct UnidentifiedQuorumLinkTests {
         return .followerInfo(info, accepted: .zero)
     }
 
-    @Test func `a packet that cannot be read ends the link, once all before it is told`()
+    @Test func `a malformed packet closes the link after earlier ones are delivered`()
         async throws
     {
         let leader = try await LinkPeer(2)
@@ -51,7 +51,7 @@ struct UnidentifiedQuorumLinkTests {
         }
     }
 
-    @Test func `the first packet of a stranger is short`() async throws {
+    @Test func `large packets are refused until the learner identifies itself`() async throws {
         let leader = try await LinkPeer(2)
         try await withPeers(leader) {
             try await leader.order(.listen)
@@ -72,7 +72,7 @@ struct UnidentifiedQuorumLinkTests {
         }
     }
 
-    @Test func `a stranger that does not introduce itself is sent away in time`() async throws {
+    @Test func `a connection that does not identify itself times out`() async throws {
         let leader = try await LinkPeer(2, .test.with { $0.initTime = .milliseconds(50) })
         try await withPeers(leader) {
             try await leader.order(.listen)
@@ -83,7 +83,7 @@ struct UnidentifiedQuorumLinkTests {
         }
     }
 
-    @Test func `so many strangers are let in and no more`() async throws {
+    @Test func `unidentified connections are capped until one identifies itself`() async throws {
         let leader = try await LinkPeer(2, .test.with { $0.maximumUnidentified = 2 })
         try await withPeers(leader) {
             try await leader.order(.listen)
@@ -101,7 +101,7 @@ struct UnidentifiedQuorumLinkTests {
         }
     }
 
-    @Test func `so many learners are let in and no more`() async throws {
+    @Test func `a connection over the learner limit is closed`() async throws {
         let leader = try await LinkPeer(2, .test.with { $0.maximumLearners = 1 })
         try await withPeers(leader) {
             try await leader.order(.listen)
@@ -128,7 +128,7 @@ struct UnidentifiedQuorumLinkTests {
         }
     }
 
-    @Test func `what a leader sends and nobody can read ends the link`() async throws {
+    @Test func `a malformed packet or snapshot from the leader closes the link`() async throws {
         let port = try RawPort()
         let learner = try await LinkPeer(1)
         try await withPeers(learner) {
