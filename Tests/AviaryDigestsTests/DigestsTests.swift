@@ -45,7 +45,7 @@ struct DigestsTests {
     ]
 
     @Test(arguments: known.indices)
-    func `every digest is as the standard says`(index: Int) {
+    func `every digest matches its standard test vector`(index: Int) {
         let known = Self.known[index]
         #expect(Hexadecimal.encode(known.hash(Array("abc".utf8))).description == known.abc)
     }

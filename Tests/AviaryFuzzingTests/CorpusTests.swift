@@ -8,7 +8,7 @@ import Testing
     private static let mutationsPerTarget = 2000
 
     @Test(arguments: FuzzTarget.allCases)
-    func `no input of the corpus breaks what must hold`(target: FuzzTarget) async throws {
+    func `no corpus input violates an invariant`(target: FuzzTarget) async throws {
         try await target.prepare()
         let corpus = try Corpus(target)
         #expect(!corpus.inputs.isEmpty)
@@ -17,7 +17,7 @@ import Testing
     }
 
     @Test(arguments: FuzzTarget.allCases)
-    func `no input near the corpus breaks what must hold`(target: FuzzTarget) async throws {
+    func `no input near the corpus violates an invariant`(target: FuzzTarget) async throws {
         try await target.prepare()
         let corpus = try Corpus(target)
         for seed in 0..<Self.mutationsPerTarget {
@@ -29,7 +29,7 @@ import Testing
         corpus.forgetLast()
     }
 
-    @Test func `frames keep what they were made of`() {
+    @Test func `a frame list round-trips its bytes, including a partial last frame`() {
         let bytes: [UInt8] = [0, 0, 0, 1, 7, 0, 0, 0, 0, 0, 0, 0, 9, 1, 2]
         let list = FrameList(bytes)
         #expect(list.frames == [[7], []])

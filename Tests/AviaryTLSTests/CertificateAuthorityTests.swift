@@ -21,7 +21,7 @@ import X509
         try KeyStore(StoreFile(try folder.write(text, to: "own.pem"))).entries[0]
     }
 
-    @Test func `a server's certificate is for each of its hosts and for servers only`() throws {
+    @Test func `a server certificate is valid only for its hosts and the server role`() throws {
         let hosts = ["zk1.example", "10.0.0.5", "fd00::5"]
         let request = CertificateRequest("zk1.example", hosts: hosts, roles: [.server])
         let server = try entry(try authority.issue(request))
@@ -36,7 +36,7 @@ import X509
         #expect(verifier.refusal(of: server.chain, as: [.client]) != nil)
     }
 
-    @Test func `a client is who its certificate says, in Java's words`() throws {
+    @Test func `a client certificate has the expected subject, issuer, role and lifetime`() throws {
         let client = try entry(try authority.issue(CertificateRequest("app", roles: [.client])))
         let facts = CertificateFacts(client.certificate)
         #expect(facts.name == "CN=app,O=orders")
@@ -54,7 +54,7 @@ import X509
         #expect(try verifier().refusal(of: member.chain, as: [.client]) != nil)
     }
 
-    @Test func `a renewed certificate says the same, and has another key`() throws {
+    @Test func `a renewed certificate keeps its details but has a new key and serial`() throws {
         let request = CertificateRequest(
             "zk1.example", hosts: ["zk1.example", "::1"], roles: [.server, .client])
         let old = try authority.issue(request)
@@ -67,7 +67,7 @@ import X509
         #expect(new.serialNumber != before.serialNumber)
     }
 
-    @Test func `a CA does not own the certificates of another with the same name`() throws {
+    @Test func `a CA does not claim certificates from another CA with the same name`() throws {
         let other = try CertificateAuthority("orders clients CA", organization: "orders")
         let path = try folder.write(
             other.issue(CertificateRequest("app", roles: [.client])), to: "app.pem")
@@ -76,7 +76,7 @@ import X509
         #expect(other.hasIssued(issued))
     }
 
-    @Test func `an authority is read back, with its own key only`() throws {
+    @Test func `a saved CA loads only with its own key`() throws {
         let certificate = try folder.write(authority.certificateText, to: "ca.pem")
         let key = try folder.write(authority.keyText, to: "ca-key.pem")
         let again = try CertificateAuthority(certificateFile: certificate, keyFile: key)

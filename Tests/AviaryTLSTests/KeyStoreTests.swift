@@ -16,14 +16,14 @@ import Testing
     }
 
     @Test(arguments: ["stores/two-keys.p12", "stores/two-keys.jks"])
-    func `of several keys each has its own certificate`(name: String) throws {
+    func `each key in a store has its own certificate`(name: String) throws {
         let entries = try KeyStore(Fixture.store(name)).entries
         #expect(entries.count == 2)
         #expect(Set(entries.map(\.certificate)).count == 2)
     }
 
     @Test(arguments: ["stores/non-ascii.pem", "stores/non-ascii.p12", "server.pem"])
-    func `a password outside ASCII opens a key`(name: String) throws {
+    func `a non-ASCII password unlocks a key store`(name: String) throws {
         #expect(try KeyStore(Fixture.store(name, password: "Schlüssel")).entries.count == 1)
     }
 
@@ -48,7 +48,7 @@ import Testing
         #expect(store.entries.count == 1)
     }
 
-    @Test func `the chain comes with the certificate, its issuer next`() throws {
+    @Test func `a chain has the leaf certificate first and its issuer next`() throws {
         let entry = try KeyStore(Fixture.store("server-chain.pem")).entry(for: .server)
         #expect(entry.chain.count == 2)
         #expect(entry.chain[1].subject == entry.chain[0].issuer)
@@ -68,7 +68,9 @@ import Testing
         ("README.md", "", "is neither PEM, nor a Java key store, nor PKCS #12"),
         ("absent.pem", "", "No such file or directory"),
     ])
-    func `a store that cannot be used says why`(name: String, password: String, reason: String) {
+    func `an unusable store is refused with the reason`(
+        name: String, password: String, reason: String
+    ) {
         let error = #expect(throws: TLSFileError.self) {
             try KeyStore(Fixture.store(name, password: password))
         }
@@ -76,14 +78,14 @@ import Testing
         #expect(error?.file == Fixture.path(name))
     }
 
-    @Test func `an encrypted key without a password asks for it`() {
+    @Test func `an encrypted key without a password is refused with advice to set one`() {
         let error = #expect(throws: TLSFileError.self) {
             try KeyStore(Fixture.store("stores/server-pbes2.pem", password: nil))
         }
         #expect(error?.problem.contains("set its password") == true)
     }
 
-    @Test func `a key and the certificate of another one are told apart`() throws {
+    @Test func `a key that does not match its certificate is refused`() throws {
         let one = try FileBytes.read(Fixture.path("ca.pem"))
         let other = PEMBlock.all(in: try FileBytes.read(Fixture.path("server.pem"))).last {
             $0.isPrivateKey
@@ -96,7 +98,7 @@ import Testing
 
     /// As editors, mail programs and other systems leave a file.
     @Test(arguments: ["crlf", "mark", "utf16", "spaced", "text", "indented"])
-    func `a PEM file is read as people save it`(how: String) throws {
+    func `PEM may have CRLF, a BOM, UTF-16, extra whitespace or other text`(how: String) throws {
         let text = String(decoding: try FileBytes.read(Fixture.path("server.pem")), as: UTF8.self)
         let saved: [UInt8] =
             switch how {
@@ -115,7 +117,7 @@ import Testing
         #expect(name == "CN=localhost,O=Aviary Test")
     }
 
-    @Test func `one line end of a password file is left out`() throws {
+    @Test func `a password file's trailing newline is ignored`() throws {
         let name = try Fixture.withFile(Array("\(Fixture.password)\n".utf8)) { path in
             let file = StoreFile(Fixture.path("server.jks"), password: "no", passwordPath: path)
             return try KeyStore(file).entry(for: .server).certificate.name
@@ -123,7 +125,7 @@ import Testing
         #expect(name == "CN=localhost,O=Aviary Test")
     }
 
-    @Test func `every beginning of a store is refused, and nothing worse`() throws {
+    @Test func `a truncated key store or trust store is refused`() throws {
         for name in ["server.jks", "server.p12", "trust.p12"] {
             let bytes = try FileBytes.read(Fixture.path(name))
             for count in stride(from: 0, to: bytes.count, by: 97) {

@@ -14,13 +14,13 @@ import X509
     }
 
     @Test(arguments: ["server.p12", "server.jks"])
-    func `a key store trusts nobody, as in Java`(name: String) {
+    func `a key store is refused as a trust store, as in Java`(name: String) {
         let error = #expect(throws: TLSFileError.self) { try TrustStore(Fixture.store(name)) }
         #expect(error?.problem.contains("keytool -importcert") == true)
     }
 
     /// Against what a live Apache ZooKeeper makes of each certificate.
-    @Test func `the same clients are let in as by Apache, under the same names`() throws {
+    @Test func `client certificates are accepted and named as by Apache`() throws {
         let verifier = CertificateVerifier(trust: try TrustStore(Fixture.store("ca.pem")))
         for (file, answer) in try Fixture.rows("identities.tsv") {
             let chain = try Fixture.chain(file)
@@ -46,7 +46,7 @@ import X509
         #expect(refusal?.reason.contains("CN=client is a version 1 certificate") == true)
     }
 
-    @Test func `a certificate that is trusted itself is good whatever it says`() throws {
+    @Test func `a directly trusted certificate passes despite expiry, role or issuer`() throws {
         let verifier = CertificateVerifier(
             trust: try TrustStore(Fixture.store("stores/trust-leaves.pem")))
         for name in ["client", "client-expired", "client-serverauth", "client-otherca"] {
@@ -63,7 +63,7 @@ import X509
         ("server.pem", "elsewhere.test", false), ("server-wronghost.pem", "localhost", false),
         ("server-wronghost.pem", "192.0.2.1", true), ("server-cnonly.pem", "localhost", true),
     ])
-    func `a certificate is for its hosts and addresses`(
+    func `a certificate is valid only for its hosts and addresses`(
         file: String, host: String, isFor: Bool
     ) throws {
         let verifier = CertificateVerifier(trust: try TrustStore(Fixture.store("ca.pem")))
@@ -82,8 +82,7 @@ import X509
         #expect(verifier.refusal(of: try Fixture.chain("client.pem"), as: [.client]) == nil)
     }
 
-    @Test func `a revocation list of a CA outside the trust store is reported, and counts`() throws
-    {
+    @Test func `a revocation list from an untrusted CA is reported and still loaded`() throws {
         let other = try TrustStore(Fixture.store("other-ca.pem"))
         let list = try RevocationList(Fixture.path("ca.crl.pem"), issuers: other.certificates)
         #expect(list.notices.contains { $0.contains("is not in the trust store") })
@@ -104,7 +103,7 @@ import X509
         ("a*a.org", "a.org", false),
         ("127.0.0.1", "127.0.0.1", false), ("*.0.0.1", "127.0.0.1", false),
     ])
-    func `a DNS name matches one label, and never an address`(
+    func `a wildcard matches one label, and a DNS name never matches an IP address`(
         name: String, host: String, matches: Bool
     ) {
         #expect(HostPattern.name(name).matches(host) == matches)

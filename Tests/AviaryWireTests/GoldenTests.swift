@@ -10,11 +10,11 @@ struct GoldenTests {
         var consumed: Int
     }
 
-    @Test func `the fixtures are there`() {
+    @Test func `all client wire fixtures load`() {
         #expect(WireFixture.all.count == 64)
     }
 
-    @Test func `every request that can be read is written as it came`() throws {
+    @Test func `every decodable recorded request round-trips byte for byte`() throws {
         var seen: Set<OpCode> = []
         for (code, body) in Self.requests {
             guard let decoded = Self.decode(code, body) else { continue }
@@ -30,7 +30,7 @@ struct GoldenTests {
         #expect(seen.isSuperset(of: expected), "missing: \(expected.subtracting(seen))")
     }
 
-    @Test func `no truncation of a request can be read to its end`() {
+    @Test func `every truncation of a recorded request fails to decode`() {
         for (code, body) in Self.requests {
             guard let whole = Self.decode(code, body) else { continue }
             for length in 0..<whole.consumed {
@@ -39,7 +39,7 @@ struct GoldenTests {
         }
     }
 
-    @Test func `every handshake is written as it came, and its truncations are refused`() {
+    @Test func `recorded handshakes round-trip, and their truncations are refused`() {
         var count = 0
         for body in Self.handshakes {
             var reader = JuteReader(body.raw)
@@ -58,7 +58,7 @@ struct GoldenTests {
         #expect(count > 50)
     }
 
-    @Test func `H.33: the answers to new sessions carry the password that follows from the id`() {
+    @Test func `H.33: recorded session passwords match those derived from the session id`() {
         var count = 0
         for fixture in WireFixture.all where fixture.name.hasPrefix("handshake-new") {
             for step in fixture.steps {

@@ -4,7 +4,7 @@ import Testing
 
 struct JuteTests {
     @Test(arguments: [Int32(-2), 5, .max])
-    func `a length that cannot be is refused before anything is allocated`(length: Int32) {
+    func `an out-of-bounds buffer length is refused`(length: Int32) {
         let bytes = Array(ByteBuffer(integer: length).readableBytesView) + [1, 2, 3, 4]
         var reader = JuteReader(bytes.raw)
         #expect(throws: WireError.lengthOutOfBounds(length)) { try reader.readRange() }
@@ -19,7 +19,7 @@ struct JuteTests {
         #expect(throws: WireError.lengthOutOfBounds(1000)) { try reader.readCount(elementSize: 4) }
     }
 
-    @Test func `null and empty are told apart`() throws {
+    @Test func `null and empty buffers stay distinct`() throws {
         var buffer = ByteBuffer()
         buffer.writeJute([UInt8]?.none)
         buffer.writeJute([UInt8]())
@@ -38,7 +38,7 @@ struct JuteTests {
         #expect(Path("/caf\u{e9}") != Path("/cafe\u{301}"))
     }
 
-    @Test func `frames are found however a stream is cut`() throws {
+    @Test func `frames are decoded wherever the stream is split`() throws {
         let payloads: [[UInt8]] = [[1], [], [2, 3, 4], [UInt8](repeating: 9, count: 70)]
         var stream: [UInt8] = []
         for payload in payloads {
@@ -62,7 +62,7 @@ struct JuteTests {
     }
 
     @Test(arguments: [Int32(-1), 101])
-    func `a frame's length is judged before the frame is there`(length: Int32) {
+    func `an invalid frame length is refused before the payload arrives`(length: Int32) {
         let bytes = Array(ByteBuffer(integer: length).readableBytesView)
         #expect(throws: WireError.lengthOutOfBounds(length)) {
             try FrameDecoder(maximumLength: 100).nextFrame(in: bytes.raw, from: 0)
@@ -71,7 +71,7 @@ struct JuteTests {
 }
 
 struct ReconfigTests {
-    @Test func `a reconfiguration is read as it was written, and not when it is cut`() throws {
+    @Test func `a reconfig request round-trips, and its truncations are refused`() throws {
         var buffer = ByteBuffer()
         buffer.writeJute(ByteString("server.4=h:1:2;3"))
         buffer.writeJute(ByteString?.none)
@@ -96,7 +96,7 @@ struct PathTests {
     @Test(arguments: [
         "/", "/a", "/a/b", "/...", "/.x", "/a b", "/\u{a0}", "/\u{2028}", "/\u{f900}",
     ])
-    func `a path is valid`(path: String) {
+    func `well-formed absolute paths are valid`(path: String) {
         #expect(Path(Array(path.utf8)).isValid)
     }
 
@@ -104,11 +104,11 @@ struct PathTests {
         "", "foo", "/a/", "//", "/a//b", "/.", "/..", "/a/.", "/a/../b", "/a\u{0}", "/a\u{1f}",
         "/\u{7f}", "/\u{9f}", "/\u{f8ff}", "/\u{fffd}", "/\u{1f600}",
     ])
-    func `a path is not valid`(path: String) {
+    func `relative paths, empty or dot names and illegal characters are invalid`(path: String) {
         #expect(!Path(Array(path.utf8)).isValid)
     }
 
-    @Test func `random paths are judged as the rules have it`() {
+    @Test func `validation of random paths matches a reference implementation`() {
         let slash = UInt8(ascii: "/")
         let alphabet = [UInt8]("//../ab \u{7f}\u{1f}\0abcdefghijk".utf8)
         var state: UInt64 = 1
@@ -135,7 +135,7 @@ struct PathTests {
     }
 
     /// Eight bytes are looked at at a time.
-    @Test func `every character is judged alike wherever it stands`() {
+    @Test func `each byte is validated the same way at every position in a path`() {
         for length in 1...20 {
             for place in 0..<length {
                 for character in UInt8(0)...0xff where character != UInt8(ascii: "/") {
@@ -151,7 +151,7 @@ struct PathTests {
         }
     }
 
-    @Test func `a parent is what stands before the last slash`() {
+    @Test func `parent and child split and join a path at the last slash`() {
         #expect(Path("/a/b").parent == "/a")
         #expect(Path("/a").parent == "/")
         #expect(Path("a").parent == nil)
@@ -161,7 +161,7 @@ struct PathTests {
 }
 
 struct NodeOwnerTests {
-    @Test func `owners say what kind a node is`() {
+    @Test func `the owner field distinguishes container, TTL and ephemeral nodes`() {
         #expect(NodeOwner.container.isContainer)
         #expect(NodeOwner.ttl(milliseconds: 5000).ttlMilliseconds == 5000)
         #expect(NodeOwner.ttl(milliseconds: 5000).session(extendedTypes: true) == nil)

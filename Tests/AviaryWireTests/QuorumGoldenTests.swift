@@ -6,12 +6,12 @@ import Testing
 
 /// Bytes that servers of Apache ZooKeeper 3.9.5 sent each other, in `Tests/Fixtures/quorum-wire`.
 struct QuorumGoldenTests {
-    @Test func `the recordings are there`() {
+    @Test func `all quorum recordings load`() {
         #expect(QuorumRecording.all.count == 9)
         #expect(QuorumRecording.messages.count > 600)
     }
 
-    @Test func `every packet is read and written as it came`() throws {
+    @Test func `every recorded packet round-trips byte for byte`() throws {
         var kinds: Set<QuorumPacket.Kind> = []
         for message in QuorumRecording.messages where message.isPacket {
             var rest = ByteBuffer(bytes: message.bytes)
@@ -42,7 +42,7 @@ struct QuorumGoldenTests {
         #expect(kinds == Set(QuorumPacket.Kind.allCases).subtracting(aviaryOnly))
     }
 
-    @Test func `no truncation of a packet is taken for the whole of it`() throws {
+    @Test func `a truncated packet is treated as incomplete`() throws {
         for message in QuorumRecording.messages where message.isPacket {
             for length in 0..<message.bytes.count {
                 let part = Array(message.bytes.prefix(length))
@@ -51,7 +51,7 @@ struct QuorumGoldenTests {
         }
     }
 
-    @Test func `every vote and every greeting is read and written as it came`() throws {
+    @Test func `every recorded vote and initial message round-trips byte for byte`() throws {
         var votes = 0
         var greetings = 0
         let frames = FrameDecoder(maximumLength: Notification.maximumLength)
@@ -78,7 +78,7 @@ struct QuorumGoldenTests {
         #expect(votes == 93 && greetings == 46)
     }
 
-    @Test func `the fields are what an independent decoder found`() throws {
+    @Test func `decoded fields match those of an independent decoder`() throws {
         for message in QuorumRecording.messages where message.isPacket {
             let packet = try #require(try firstPacket(in: message.bytes))
             #expect("0x" + packet.zxid.hexadecimal == message.fields["zxid"] as? String)
@@ -110,7 +110,7 @@ struct QuorumGoldenTests {
     }
 
     /// A proposal's data is an entry of the log.
-    @Test func `every proposal holds a transaction that is written as it came`() throws {
+    @Test func `the transaction in every recorded proposal round-trips byte for byte`() throws {
         var count = 0
         for message in QuorumRecording.messages where message.isPacket && message.isFromLeader {
             let packet = try #require(try firstPacket(in: message.bytes))
@@ -132,7 +132,7 @@ struct QuorumGoldenTests {
     }
 
     /// However a stream is cut, the same packets are found.
-    @Test func `packets are found in whatever pieces they come`() throws {
+    @Test func `packets are decoded from chunks of any size`() throws {
         let messages = QuorumRecording.all[0].messages.filter { $0.isPacket && $0.isFromLeader }
         let stream = messages.flatMap(\.bytes)
         for size in [1, 7, 100, stream.count] {

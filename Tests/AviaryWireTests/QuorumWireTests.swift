@@ -14,14 +14,14 @@ struct QuorumWireTests {
     }
 
     @Test(arguments: [Int32(-2), 101, .max])
-    func `a packet's length is judged before its bytes are there`(length: Int32) {
+    func `an invalid packet length is refused before the payload arrives`(length: Int32) {
         let bytes = packet(dataLength: length)
         #expect(throws: WireError.lengthOutOfBounds(length)) {
             try firstPacket(in: bytes, maximumLength: 100)
         }
     }
 
-    @Test func `a packet names no more identities than a client can have`() {
+    @Test func `a packet with too many identities is refused`() {
         let bytes = packet(dataLength: -1, then: [1_000_000])
         #expect(throws: WireError.lengthOutOfBounds(1_000_000)) {
             try firstPacket(in: bytes)
@@ -36,7 +36,7 @@ struct QuorumWireTests {
         }
     }
 
-    @Test func `what lacks the data it needs is refused`() {
+    @Test func `a packet with missing or truncated data is refused`() {
         for kind in [QuorumPacket.Kind.request, .ackEpoch, .revalidate] {
             #expect(throws: WireError.unexpectedNull) {
                 try QuorumPacket(kind, .zero).learnerMessage
@@ -52,7 +52,7 @@ struct QuorumWireTests {
         }
     }
 
-    @Test func `an unknown packet is passed over, not refused`() throws {
+    @Test func `an unknown packet type decodes as unknown instead of failing`() throws {
         var packet = QuorumPacket(.ping, .zero)
         packet.type = 99
         #expect(try packet.learnerMessage == .unknown(type: 99))
@@ -60,7 +60,7 @@ struct QuorumWireTests {
     }
 
     @Test(arguments: [8, 12, 20])
-    func `a learner may introduce itself in shorter forms`(length: Int) throws {
+    func `LearnerInfo round-trips with or without its optional fields`(length: Int) throws {
         var buffer = ByteBuffer()
         LearnerInfo(server: ServerID(3), configurationVersion: Zxid(7)).write(to: &buffer)
         let bytes = Array(buffer.readableBytesView.prefix(length))
@@ -74,7 +74,7 @@ struct QuorumWireTests {
         #expect(Array(again.readableBytesView) == bytes)
     }
 
-    @Test func `votes of older servers are read as they came`() throws {
+    @Test func `older vote formats round-trip, and other truncations are refused`() throws {
         let vote = Notification(
             state: .looking, leader: ServerID(2), zxid: Zxid(0x5_0000_0001), electionEpoch: 3,
             peerEpoch: 5, configuration: "version=0")
@@ -112,7 +112,7 @@ struct QuorumWireTests {
 
     /// An Apache leader counts the answers to each proposal apart, and an Apache follower takes one
     /// proposal for each commit.
-    @Test func `H.58: many acknowledgements or commits are a packet each`() throws {
+    @Test func `H.58: batched acks and commits are written as one packet each`() throws {
         var bytes = ByteBuffer()
         LearnerMessage.ack(Zxid(5), count: 3).write(to: &bytes)
         LeaderMessage.commit(Zxid(8), count: 2).write(to: &bytes)
@@ -123,7 +123,7 @@ struct QuorumWireTests {
     }
 
     /// What is asked for is done after the step that brings it, what is acknowledged within it.
-    @Test func `no acknowledgement is in a list behind anything else`() throws {
+    @Test func `an ack after another kind of message starts a new batch`() throws {
         let ping = LearnerMessage.ping(Zxid(1), touched: [])
         let said: [LearnerMessage] = [.ack(Zxid(1)), .ack(Zxid(2)), .ack(Zxid(5)), ping, ping]
         var packets = PacketBuffer { bytes in
@@ -135,7 +135,7 @@ struct QuorumWireTests {
         #expect(lists == [list, list])
     }
 
-    @Test func `what follows a vote is ignored`() throws {
+    @Test func `trailing bytes after a vote are ignored`() throws {
         let vote = Notification(
             state: .leading, leader: ServerID(2), zxid: .zero, electionEpoch: 3, peerEpoch: 5,
             configuration: "x")
@@ -146,7 +146,7 @@ struct QuorumWireTests {
         #expect(try Notification(from: &reader) == vote)
     }
 
-    @Test func `a greeting is waited for, and its length is bounded`() throws {
+    @Test func `an initial message is decoded only if complete and of valid length`() throws {
         let greeting = InitialMessage(
             server: ServerID(1), addresses: ["[::1]:3888", "h:3888"], sendsAll: true)
         var buffer = ByteBuffer()
