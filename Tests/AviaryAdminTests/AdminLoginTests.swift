@@ -35,7 +35,7 @@ import Testing
         }
     }
 
-    @Test func `passwords do not cross a network in clear`() async throws {
+    @Test func `a remote login requires TLS, and a loopback login does not`() async throws {
         try await withRoutes { routes in
             func logIn(from host: ByteString, isEncrypted: Bool = false) -> AdminResponse {
                 var request = Self.request("/api/login", method: .POST, body: Self.bob, from: host)
@@ -49,7 +49,7 @@ import Testing
         }
     }
 
-    @Test func `a login is over after an hour, and the oldest makes room`() {
+    @Test func `a login expires when idle, and the oldest is evicted at the limit`() {
         let logins = ConsoleLogins()
         let first = logins.add("bob", [], at: 0)
         let idle = ConsoleLogins.idleMilliseconds
@@ -61,7 +61,7 @@ import Testing
         #expect(logins.login(first, at: 1) == nil)
     }
 
-    @Test func `use does not bring back a login that is over`() {
+    @Test func `activity extends a login but does not revive an expired one`() {
         let logins = ConsoleLogins()
         let token = logins.add("bob", [], at: 0)
         let request = Self.request("/", ["Cookie": "aviary-0=\(token)"])
@@ -72,7 +72,7 @@ import Testing
         #expect(logins.login(of: request, at: 2 * idle) == nil)
     }
 
-    @Test func `the cookie of a certificate is worth nothing without it`() {
+    @Test func `a certificate login's cookie is valid only with that certificate`() {
         let logins = ConsoleLogins()
         let token = logins.add("CN=alice", [], certificate: "CN=alice", at: 0)
         var request = Self.request("/", ["Cookie": "aviary-0=\(token)"])
@@ -85,7 +85,7 @@ import Testing
         #expect(logins.login(of: request, at: 0)?.unlockedMilliseconds(at: 0) == 0)
     }
 
-    @Test func `strangers' logins do not end one that is good for something`() {
+    @Test func `a flood of unverified logins does not evict a verified one`() {
         let logins = ConsoleLogins()
         let token = logins.add("operator", [], isProven: true, at: 0)
         for number in 1...2 * ConsoleLogins.maximumLogins {
@@ -107,7 +107,7 @@ import Testing
         #expect(find("localhost", "aviary-0=\(token)") == "bob")
     }
 
-    @Test func `whoever says who it is, is believed as a client would be`() async throws {
+    @Test func `invalid credentials get 401, and unprivileged ones get 403`() async throws {
         try await withRoutes { routes in
             let status = { (header: String) in
                 routes.response(to: Self.request("/commands/snapshot", ["Authorization": header]))
@@ -123,7 +123,7 @@ import Testing
     }
 
     @Test(arguments: ["/api/login", "/api/compare"])
-    func `a refused page gets a sentence that it can show`(path: String) async throws {
+    func `a cross-origin POST gets 403 with a JSON explanation`(path: String) async throws {
         let headers: HTTPHeaders = ["Host": "localhost:8080", "Origin": "http://other.example"]
         try await withRoutes { routes in
             let response = routes.response(to: Self.request(path, headers, method: .POST))
@@ -133,7 +133,7 @@ import Testing
         }
     }
 
-    @Test func `only the console's own scripts change something`() {
+    @Test func `cross-origin and non-JSON writes are refused`() {
         let guardian = BrowserGuard(isLocal: false)
         let isRefused = { (headers: HTTPHeaders) in
             guardian.refusal(ofWrite: Self.request("/api/set", headers, method: .POST)) != nil

@@ -72,7 +72,7 @@ import Testing
         }
     }
 
-    @Test func `a reset takes nothing from what Prometheus counts`() async throws {
+    @Test func `stat_reset leaves a Prometheus counter unchanged`() async throws {
         try await withRoutes { routes in
             let sample = {
                 routes.response(to: Self.request("/metrics?name[]=response_bytes")).body
@@ -116,7 +116,7 @@ import Testing
         return keys
     }
 
-    @Test func `pages of other sites and foreign names are refused`() {
+    @Test func `cross-site requests and non-local Host headers are refused`() {
         let guardian = BrowserGuard(isLocal: true)
         let refusal = { (headers: HTTPHeaders) in
             guardian.refusal(of: Self.request("/commands/srst", headers))

@@ -33,7 +33,7 @@ import Testing
         }
     }
 
-    @Test func `a browser that does not read hears that it has missed changes`() async throws {
+    @Test func `a slow subscriber is notified that it missed changes`() async throws {
         try await withViewer(access: .all) { viewers, channel in
             channel.isWritable = false
             viewers.treeChanged(.nodeCreated, "/a", Zxid(1), .everyone)
@@ -51,7 +51,7 @@ import Testing
         }
     }
 
-    @Test func `whoever may not see nodes hears of the server only`() async throws {
+    @Test func `a subscriber without node access gets only server state events`() async throws {
         try await withViewer(access: .none) { viewers, channel in
             viewers.treeChanged(.nodeCreated, "/a", Zxid(1), .everyone)
             channel.embeddedEventLoop.advanceTime(by: .seconds(2))

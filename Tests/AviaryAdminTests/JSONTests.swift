@@ -8,7 +8,7 @@ struct JSONTests {
         ("d", .object([])), ("e", .null),
     ])
 
-    @Test func `answers are laid out as Apache's`() {
+    @Test func `pretty-printed JSON has Apache's layout`() {
         #expect(
             value.text == #"""
                 {
@@ -22,7 +22,7 @@ struct JSONTests {
                 """#)
     }
 
-    @Test func `an event is one line`() {
+    @Test func `compact JSON is one line, with newlines escaped`() {
         #expect(value.line == #"{"a":[1,{"b":"x\u000a"}],"c":[],"d":{},"e":null}"#)
     }
 }

@@ -22,7 +22,7 @@ struct ClientSessionTests {
         #expect(bench.session.negotiatedTimeout == .seconds(9))
     }
 
-    @Test func `slow servers have more time for a handshake in each round`() throws {
+    @Test func `the handshake timeout doubles with each round of servers`() throws {
         var bench = try SessionBench()
         bench.session.start(at: bench.now)
         var effects = bench.effects()
@@ -75,7 +75,7 @@ struct ClientSessionTests {
         #expect(times == [[first], [first], [second]])
     }
 
-    @Test func `a reply to what was never sent breaks the connection`() throws {
+    @Test func `a reply to an unsent request breaks the connection`() throws {
         var bench = try SessionBench()
         bench.connect()
         bench.send()
@@ -89,7 +89,7 @@ struct ClientSessionTests {
         #expect(effects.contains(.fail(1, .connectionLost, .notDone, detail: nil)))
     }
 
-    @Test func `a reply out of order breaks the connection, and everybody who waits is told`()
+    @Test func `an out-of-order reply breaks the connection and fails all pending requests`()
         throws
     {
         var bench = try SessionBench()
@@ -105,7 +105,7 @@ struct ClientSessionTests {
             ])
     }
 
-    @Test func `a silent session is kept by pings at a third of the timeout`() throws {
+    @Test func `an idle session pings after a third of the timeout`() throws {
         var bench = try SessionBench()
         bench.connect()
         #expect(bench.session.deadline == bench.now + .seconds(3))
@@ -117,7 +117,7 @@ struct ClientSessionTests {
         #expect(bench.session.lastZxid == .zero)
     }
 
-    @Test func `a server that says nothing for two thirds of the timeout is left`() throws {
+    @Test func `the client switches servers after two thirds of the timeout in silence`() throws {
         var bench = try SessionBench()
         bench.connect()
         #expect(bench.pass(.seconds(3)) == [])
@@ -131,7 +131,7 @@ struct ClientSessionTests {
     }
 
     /// Else a client could read there what was before an event that it has had.
-    @Test func `the next server has to know what a watch has told of`() throws {
+    @Test func `a reconnect sends a watch event's zxid as lastZxidSeen`() throws {
         var bench = try SessionBench()
         bench.connect()
         _ = bench.notify(.nodeDataChanged, "/a", zxid: 8)
@@ -141,7 +141,7 @@ struct ClientSessionTests {
         #expect(bench.session.lastZxid == .zero)
     }
 
-    @Test func `what breaks with the connection is known by how far it had come`() throws {
+    @Test func `on connection loss, only sent writes have an unknown outcome`() throws {
         var bench = try SessionBench()
         bench.connect()
         let write = Operation.setData(SetDataRequest(path: "/a", data: [], version: -1))
@@ -196,7 +196,7 @@ struct ClientSessionTests {
         #expect(bench.session.state == .suspended)
     }
 
-    @Test func `a frame that is too long ends the connection before it is there`() throws {
+    @Test func `an oversized frame ends the connection as soon as its length is read`() throws {
         var bench = try SessionBench { $0.configuration.maximumFrameBytes = 100 }
         bench.connect()
         let head: [UInt8] = [0, 0, 1, 0]
@@ -204,7 +204,7 @@ struct ClientSessionTests {
         #expect(bench.session.state == .suspended)
     }
 
-    @Test func `a frame in parts is taken when it is whole, and no part of it twice`() throws {
+    @Test func `a fragmented frame is consumed once, when it is complete`() throws {
         var bench = try SessionBench()
         bench.connect()
         _ = bench.submit(.getData("/a", watch: false), 1)
@@ -223,7 +223,7 @@ struct ClientSessionTests {
         #expect(bench.effects().count == 1)
     }
 
-    @Test func `pauses grow with the rounds, within their bounds`() throws {
+    @Test func `reconnect backoff grows each round, with jitter, up to its maximum`() throws {
         var bench = try SessionBench("a,b")
         bench.session.start(at: bench.now)
         _ = bench.effects()
@@ -244,7 +244,7 @@ struct ClientSessionTests {
         #expect(bench.session.state == .connecting)
     }
 
-    @Test func `the end of the session waits for what was asked before`() throws {
+    @Test func `close waits for earlier requests and refuses later ones`() throws {
         var bench = try SessionBench()
         bench.connect()
         _ = bench.submit(.getData("/a", watch: false), 1)
@@ -259,7 +259,7 @@ struct ClientSessionTests {
         #expect(bench.reply(2) == [.disconnect(attempt: 1), .enter(.closed)])
     }
 
-    @Test func `the end of the session does not wait for ever`() throws {
+    @Test func `close times out if the server does not reply`() throws {
         var bench = try SessionBench { $0.closingLimit = .seconds(1) }
         bench.connect()
         bench.session.close(at: bench.now)
@@ -267,7 +267,7 @@ struct ClientSessionTests {
         #expect(bench.pass(.seconds(1)) == [.disconnect(attempt: 1), .enter(.closed)])
     }
 
-    @Test func `a request that nobody waits for still takes its reply`() throws {
+    @Test func `a cancelled request's reply is consumed and discarded`() throws {
         var bench = try SessionBench()
         bench.connect()
         let first = bench.submit(.getData("/a", watch: false), 1)
@@ -280,7 +280,7 @@ struct ClientSessionTests {
         #expect(bench.reply(2).count == 1)
     }
 
-    @Test func `deadlines are kept in any order`() throws {
+    @Test func `requests time out in deadline order, not submission order`() throws {
         var bench = try SessionBench()
         bench.connect()
         _ = bench.submit(.getData("/a", watch: false), 1, timeout: .milliseconds(30))
@@ -292,7 +292,7 @@ struct ClientSessionTests {
         #expect(bench.pass(.milliseconds(20)) == [.fail(1, .timedOut, .notDone, detail: nil)])
     }
 
-    @Test func `the paths of requests get the chroot, and those of events lose it`() throws {
+    @Test func `the chroot is added to request paths and stripped from event paths`() throws {
         var bench = try SessionBench("a:1/app")
         bench.connect()
         let watch = NewWatch(id: WatchID(1), watcher: 9, registration: .data)
@@ -322,7 +322,7 @@ struct ClientSessionTests {
         #expect(effects.last == .enter(.authenticationFailed))
     }
 
-    @Test func `SASL comes before everything else`() throws {
+    @Test func `requests wait for SASL, and fail if the server's proof is wrong`() throws {
         var bench = try SessionBench {
             $0.configuration.sasl = SASLCredential(user: "bob", password: "secret")
         }

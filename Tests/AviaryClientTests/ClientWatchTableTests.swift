@@ -5,7 +5,7 @@ import Testing
 
 /// What a session does about watches.
 struct SessionWatchTests {
-    @Test func `a watch counts from its reply, not from its request`() throws {
+    @Test func `a watch becomes active on its reply, not on its request`() throws {
         var bench = try SessionBench()
         bench.connect()
         bench.watch(1, .data, "/a", xid: 1)
@@ -17,7 +17,7 @@ struct SessionWatchTests {
         #expect(bench.notify(.nodeDeleted, "/a") == [])
     }
 
-    @Test func `an exists watch is for creation where there is no node`() throws {
+    @Test func `an exists watch on a missing node is restored as an exists watch`() throws {
         var bench = try SessionBench()
         bench.connect()
         _ = bench.submit(.exists("/a", watch: true), 1, watch: new(1, .exists))
@@ -28,7 +28,7 @@ struct SessionWatchTests {
         #expect(lists.map(\.data) == [[]])
     }
 
-    @Test func `the server keeps a watch that somebody still needs`() throws {
+    @Test func `a server-side watch is removed only when its last watcher leaves`() throws {
         var bench = try SessionBench()
         bench.connect()
         bench.watch(1, .data, "/a", xid: 1)
@@ -48,7 +48,7 @@ struct SessionWatchTests {
                 == WatchRequest(path: "/a", type: WatchKind.data.rawValue))
     }
 
-    @Test func `a watch whose reader gave up before the reply is removed`() throws {
+    @Test func `a watch whose request was cancelled is removed after the reply`() throws {
         var bench = try SessionBench()
         bench.connect()
         let number = bench.submit(.getData("/a", watch: true), 1, watch: new(1, .data))
@@ -58,7 +58,7 @@ struct SessionWatchTests {
         #expect(bench.sentHeaders().map(\.type) == [OpCode.removeWatches.rawValue])
     }
 
-    @Test func `recursive watches see their tree by components, and no child lists`() throws {
+    @Test func `recursive watches match whole path components and skip child events`() throws {
         var bench = try SessionBench()
         bench.connect()
         bench.watch(1, .recursive, "/a", xid: 1)
@@ -76,7 +76,7 @@ struct SessionWatchTests {
             ])
     }
 
-    @Test func `watches are set again in bounded pieces, before what waits`() throws {
+    @Test func `watches are restored in bounded batches, before queued requests`() throws {
         var bench = try SessionBench { $0.rearmingPieceBytes = 26 }
         bench.connect()
         for number in 1...4 {
@@ -107,7 +107,7 @@ struct SessionWatchTests {
         #expect(bench.reply(9) == [.event(6, event(.resync, "/r"))])
     }
 
-    @Test func `removing all watches of a path ends those that were there`() throws {
+    @Test func `removing all watches of a path ends only that path's watches`() throws {
         var bench = try SessionBench()
         bench.connect()
         bench.watch(1, .data, "/a", xid: 1)
@@ -174,13 +174,13 @@ struct ConnectStringTests {
         ("[::1]:5,[fe80::2]", ["[::1]:5", "[fe80::2]:2181"]), ("a:,b:3", ["a:2181", "b:3"]),
         ("::1:2181", ["[::1]:2181"]), ("a:1,,b:2", ["a:1", "b:2"]),
     ])
-    func `servers are read`(_ text: String, _ hosts: [String]) throws {
+    func `hosts, ports and the chroot are parsed`(_ text: String, _ hosts: [String]) throws {
         #expect(try ConnectString(text).hosts.map(\.description) == hosts)
         #expect(try ConnectString(text + "/x/y").chroot == "/x/y")
         #expect(try ConnectString(text + "/").chroot == nil)
     }
 
-    @Test func `a Unix socket is read`() throws {
+    @Test func `a Unix socket path is parsed, with or without a chroot`() throws {
         let plain = try ConnectString("unix:/run/aviary/client.sock")
         #expect(plain.hosts == [Host(name: "/run/aviary/client.sock", port: 0)])
         #expect(plain.hosts.map(\.description) == ["unix:/run/aviary/client.sock"])
@@ -194,7 +194,7 @@ struct ConnectStringTests {
         "unix:", "unix:client.sock", "unix:/a:b",
         "", "/a", "a:0", "a:x", "a:70000", "[::1", "[::1]2181", ":5", "a/b//c", "a/b/",
     ])
-    func `what cannot be read is refused`(_ text: String) {
+    func `a malformed connect string is refused`(_ text: String) {
         #expect(throws: ClientError.self) { try ConnectString(text) }
     }
 
@@ -204,13 +204,13 @@ struct ConnectStringTests {
         ("tcp://one:2181", "one:2181"), ("a:2181;b:2181/x", "a:2181,b:2181/x"),
         ("a:2181 b:2181, c", "a:2181,b:2181,c"),
     ])
-    func `the right form is told`(_ text: String, _ right: String) throws {
+    func `a common mistake gets a suggested correction`(_ text: String, _ right: String) throws {
         let error = #expect(throws: ClientError.self) { try ConnectString(text) }
         #expect(error?.message.hasSuffix(" \(right)") == true)
         _ = try ConnectString(right)
     }
 
-    @Test func `only what is below the chroot loses it`() {
+    @Test func `the chroot is stripped only from paths inside it`() {
         #expect(Path("/app/x").stripped(of: "/app") == "/x")
         #expect(Path("/app").stripped(of: "/app") == "/")
         #expect(Path("/apple").stripped(of: "/app") == "/apple")

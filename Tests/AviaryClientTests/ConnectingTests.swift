@@ -7,7 +7,7 @@ import Testing
 
 /// The search for a server, and its end.
 struct ConnectingTests {
-    @Test func `the addresses of a name take turns`() throws {
+    @Test func `a host name's addresses are tried in rotation`() throws {
         var bench = try SessionBench("many,one") { $0.configuration.shufflesServers = true }
         bench.session.start(at: bench.now)
         _ = bench.effects()
@@ -25,7 +25,7 @@ struct ConnectingTests {
         #expect(taken[3...].sorted() == addresses)
     }
 
-    @Test func `an attempt is short while others are untried, and longer in each round`() throws {
+    @Test func `the connect timeout starts short with several servers and grows by round`() throws {
         var bench = try SessionBench("a,b")
         bench.session.start(at: bench.now)
         var limits: [TimeAmount] = []
@@ -41,7 +41,7 @@ struct ConnectingTests {
         #expect(alone.limit == .seconds(10))
     }
 
-    @Test func `who waits for a first connection is told why there is none`() throws {
+    @Test func `a first-connection timeout reports why each server failed`() throws {
         var bench = try SessionBench("a:1,b:2,c:3") {
             $0.configuration.firstConnectionTimeout = .seconds(2)
         }
@@ -80,7 +80,7 @@ struct ConnectingTests {
         #expect(bench.pass(.seconds(8)).allSatisfy { if case .fail = $0 { false } else { true } })
     }
 
-    @Test func `a session that is cut off for longer than it can live has expired`() throws {
+    @Test func `a session expires locally after four thirds of its timeout offline`() throws {
         var bench = try SessionBench("a")
         bench.connect()
         bench.session.connectionLost(bench.attempt, at: bench.now)
@@ -104,7 +104,7 @@ struct ConnectingTests {
         #expect(bench.session.deadline != nil)
     }
 
-    @Test func `there is no hope where names are unknown or nobody listens`() throws {
+    @Test func `connecting is hopeless after three rounds of refusals or unknown names`() throws {
         for (failures, isHopeless) in [
             ([ConnectionFailure.refused, .unknownName], true), ([.refused, .silent], false),
             ([.refused, .closed], false),
@@ -119,7 +119,7 @@ struct ConnectingTests {
         }
     }
 
-    @Test func `without run nobody connects, and that is said`() async throws {
+    @Test func `waiting without calling run times out with a hint to call it`() async throws {
         let zk = try ZooKeeper("127.0.0.1:1")
         let error = await failure { () throws(ClientError) in
             try await zk.waitUntilConnected(timeout: .milliseconds(1))
@@ -128,7 +128,7 @@ struct ConnectingTests {
         #expect(error?.message.contains("run()") == true)
     }
 
-    @Test func `who does not want to wait hears soon that nobody listens`() async throws {
+    @Test func `connect fails fast when the server refuses connections`() async throws {
         try await ZooKeeper.withSession("127.0.0.1:1") { zk in
             let error = await failure { () throws(ClientError) in
                 try await zk.connect(within: .seconds(600))
@@ -137,7 +137,7 @@ struct ConnectingTests {
         }
     }
 
-    @Test func `a name's next address is taken when one does not serve`() async throws {
+    @Test func `a host name's next address is tried when one fails`() async throws {
         try await withTestServer { server in
             let port = server.servers.split(separator: ":").last.map(String.init) ?? ""
             var transport = Transport.tcp
@@ -158,7 +158,7 @@ struct ConnectingTests {
     }
 
     /// Else a program that begins a session after another would end in a long outage.
-    @Test func `servers that have served are waited for without a limit`() async throws {
+    @Test func `servers reached before get no first-connection timeout`() async throws {
         try await withTestServer { server in
             var configuration = ClientConfiguration()
             configuration.firstConnectionTimeout = .zero
@@ -172,7 +172,7 @@ struct ConnectingTests {
         }
     }
 
-    @Test func `a chroot that is missing is named`() async throws {
+    @Test func `a noNode error says when the chroot does not exist`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.servers + "/no-such") { zk in
                 let errors = [

@@ -5,7 +5,7 @@ import Testing
 /// What locks and the like stand on, against Aviary or the servers of AVIARY_CLIENT_SERVERS.
 @Suite(.serialized)
 struct HoldingTests {
-    @Test func `a confirmation says when the node was surely there`() async throws {
+    @Test func `a confirmation's timestamp lies between the call and its return`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 let start = ContinuousClock.now
@@ -19,7 +19,7 @@ struct HoldingTests {
         }
     }
 
-    @Test @MainActor func `who asks at the same time shares one question`() async throws {
+    @Test @MainActor func `concurrent confirmations share one request`() async throws {
         try await withTestServer { server in
             let proxy = try await Proxy.start(to: server.servers)
             try await ZooKeeper.withSession(proxy.address + "\(server.root)") { zk in
@@ -44,7 +44,7 @@ struct HoldingTests {
         }
     }
 
-    @Test func `an answer that is new enough needs no other question`() async throws {
+    @Test func `a recent enough confirmation is reused`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 let one = zk.hold(try await zk.create("/one", mode: .ephemeral))
@@ -59,7 +59,7 @@ struct HoldingTests {
         }
     }
 
-    @Test func `a node that is gone is not held, and neither is its successor`() async throws {
+    @Test func `confirming a deleted node fails, even if it was recreated`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 let held = zk.hold(try await zk.create("/a", mode: .ephemeral))
@@ -132,7 +132,7 @@ struct ProtectedTests {
         }
     }
 
-    @Test func `a name that has the id stays as it is`() async throws {
+    @Test func `a name that already contains the protection id gets no prefix`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 let id = ProtectionID()
@@ -158,7 +158,7 @@ struct ProtectedTests {
         }
     }
 
-    @Test func `a node that was there before is not taken for a lost one`() async throws {
+    @Test func `a preexisting node is not mistaken for a create with a lost reply`() async throws {
         try await withTestServer { server in
             let proxy = try await Proxy.start(to: server.servers)
             try await ZooKeeper.withSession(proxy.address + "\(server.root)") { zk in
@@ -179,7 +179,7 @@ struct ProtectedTests {
         }
     }
 
-    @Test func `a create that is cancelled returns what was created`() async throws {
+    @Test func `a cancelled protected create still returns the created node`() async throws {
         try await withLostReplies { deafened in
             let zk = deafened.zk
             let task = Task {
@@ -215,7 +215,7 @@ struct ProtectedTests {
         }
     }
 
-    @Test func `a node that could be anyone's cannot be protected`() async throws {
+    @Test func `a protected create must be ephemeral or sequential`() async throws {
         let zk = try ZooKeeper("127.0.0.1:1")
         for mode: CreateMode in [.persistent, .container, .persistentWithTTL] {
             let error = await failure { () throws(ClientError) in

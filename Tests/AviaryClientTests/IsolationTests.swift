@@ -15,7 +15,7 @@ struct IsolationTests {
         try await expectOrder(Witness())
     }
 
-    @Test @MainActor func `a state comes before what fails by it and what is answered in it`()
+    @Test @MainActor func `a state change arrives before the failures and replies that follow it`()
         async throws
     {
         try await withTestServer { server in

@@ -28,7 +28,7 @@ struct OperationTests {
         }
     }
 
-    @Test func `null data and empty data are told apart`() async throws {
+    @Test func `null data is distinct from empty data`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 try await zk.create("/null", nil)
@@ -39,7 +39,7 @@ struct OperationTests {
         }
     }
 
-    @Test func `text is taken wherever bytes are`() async throws {
+    @Test func `create, setData, multi and addAuth accept strings as data`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 try await zk.create("/a", "café")
@@ -84,7 +84,7 @@ struct OperationTests {
         }
     }
 
-    @Test func `a time to live is sent where the mode has one`() async throws {
+    @Test func `TTL modes require a TTL, and other modes refuse one`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 do throws(ClientError) {
@@ -107,7 +107,7 @@ struct OperationTests {
         }
     }
 
-    @Test func `paths that no server takes are refused here`() async throws {
+    @Test func `invalid paths are refused by the client`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 for path: Path in ["", "a", "/a/", "/a//b", "/a/../b", "/a\u{0}"] {
@@ -123,7 +123,7 @@ struct OperationTests {
         }
     }
 
-    @Test func `access is as the ACL says`() async throws {
+    @Test func `a digest ACL denies access until the client authenticates`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 let own = [ACL.digest(.all, user: "bob", password: "secret")]
@@ -159,7 +159,7 @@ struct OperationTests {
         }
     }
 
-    @Test func `the configuration is read whatever the chroot`() async throws {
+    @Test func `getConfig ignores the chroot`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 let config = try await zk.getConfig()
@@ -173,7 +173,7 @@ struct OperationTests {
         }
     }
 
-    @Test func `a chroot stands before every path and is never seen`() async throws {
+    @Test func `a chroot applies to requests and is hidden in results and events`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 #expect(zk.chroot == server.root)
@@ -210,7 +210,7 @@ struct OperationTests {
 
 @Suite(.serialized)
 struct MultiTests {
-    @Test func `a multi is done as a whole and its results are typed`() async throws {
+    @Test func `a multi applies all its operations and returns typed results`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 var multi = Multi()
@@ -233,7 +233,7 @@ struct MultiTests {
         }
     }
 
-    @Test func `a refused multi says which operation, and does nothing`() async throws {
+    @Test func `a failed multi names the failing operation and changes nothing`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 var multi = Multi()

@@ -5,7 +5,7 @@ import Testing
 /// The order of requests, and what becomes of those whose reply is lost.
 @Suite(.serialized)
 struct OrderTests {
-    @Test func `what is submitted is done in that order`() async throws {
+    @Test func `requests execute in submission order`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 let created = (0..<1000).map { _ in
@@ -31,7 +31,7 @@ struct OrderTests {
         }
     }
 
-    @Test func `a lost reply is told from a refusal and from what was never sent`() async throws {
+    @Test func `outcomes after a connection loss match what the server applied`() async throws {
         try await withTestServer { server in
             let proxy = try await Proxy.start(to: server.servers)
             let zk = try ZooKeeper(proxy.address + "\(server.root)")
@@ -64,7 +64,7 @@ struct OrderTests {
         }
     }
 
-    @Test func `a read whose reply is lost was simply not done`() async throws {
+    @Test func `a lost reply means notDone for a read and unknown for a write`() async throws {
         try await withTestServer { server in
             let proxy = try await Proxy.start(to: server.servers)
             try await ZooKeeper.withSession(proxy.address + "\(server.root)") { zk in
@@ -88,7 +88,7 @@ struct OrderTests {
         }
     }
 
-    @Test func `deadlines and cancellation end the wait, and say whether it was sent`()
+    @Test func `a sent write that times out or is cancelled has an unknown outcome`()
         async throws
     {
         try await withTestServer { server in
@@ -123,7 +123,7 @@ struct OrderTests {
         }
     }
 
-    @Test func `what is not sent yet can be taken back, and is bounded`() async throws {
+    @Test func `unsent requests can be cancelled, and their queue is bounded`() async throws {
         var configuration = ClientConfiguration()
         configuration.maximumOutstanding = 3
         let zk = try ZooKeeper("127.0.0.1:1", configuration: configuration)

@@ -5,14 +5,14 @@ import Testing
 
 /// How a session infers the servers' `jute.maxbuffer`.
 struct RequestLimitTests {
-    @Test func `a length is refused after five lost connections`() throws {
+    @Test func `a request size is refused after it has broken five connections`() throws {
         var bench = try SessionBench()
         bench.connect()
         for _ in 0..<5 { bench.lose(5000) }
         #expect(bench.sends([4999, 5000, 9000]) == [true, false, false])
     }
 
-    @Test func `an answer shows that earlier losses had another cause`() throws {
+    @Test func `a reply resets the count of connections lost to a request size`() throws {
         var bench = try SessionBench()
         bench.connect()
         for _ in 0..<4 { bench.lose(5000) }
@@ -30,7 +30,7 @@ struct RequestLimitTests {
     }
 
     @Test(arguments: [(500, ConnectionFailure.closed), (5000, .silent)])
-    func `short requests and silent servers prove nothing`(
+    func `losses with short requests or silent servers do not lower the limit`(
         byteCount: Int, failure: ConnectionFailure
     ) throws {
         var bench = try SessionBench()
@@ -57,7 +57,7 @@ struct RequestLimitTests {
         #expect(counts == [1, 1, 1, 1, 1, 2])
     }
 
-    @Test func `the servers are tried again a session timeout after the first refusal`() throws {
+    @Test func `a refused size is retried one session timeout after the first refusal`() throws {
         var bench = try SessionBench()
         bench.connect()
         for _ in 0..<5 { bench.lose(5000) }

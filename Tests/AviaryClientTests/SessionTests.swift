@@ -32,7 +32,7 @@ struct SessionTests {
         }
     }
 
-    @Test func `ephemeral nodes go with the session`() async throws {
+    @Test func `ephemeral nodes are deleted when their session closes`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { observer in
                 try await ZooKeeper.withSession(server.connectString) { zk in
@@ -44,7 +44,7 @@ struct SessionTests {
         }
     }
 
-    @Test func `a session goes on over a connection that breaks`() async throws {
+    @Test func `a session survives broken connections`() async throws {
         try await withTestServer { server in
             let proxy = try await Proxy.start(to: server.servers)
             try await ZooKeeper.withSession(proxy.address + "\(server.root)") { zk in
@@ -73,7 +73,7 @@ struct SessionTests {
         }
     }
 
-    @Test func `a session that expired says so to all who wait`() async throws {
+    @Test func `session expiry fails run, pending requests and watches`() async throws {
         try await withTestServer { server in
             let proxy = try await Proxy.start(to: server.servers)
             let zk = try ZooKeeper(proxy.address + "\(server.root)")
@@ -103,7 +103,7 @@ struct SessionTests {
         }
     }
 
-    @Test func `credentials are given again on each connection`() async throws {
+    @Test func `credentials are resent after a reconnect`() async throws {
         try await withTestServer { server in
             let proxy = try await Proxy.start(to: server.servers)
             var configuration = ClientConfiguration()
@@ -124,7 +124,7 @@ struct SessionTests {
         }
     }
 
-    @Test func `servers that do not answer are passed over`() async throws {
+    @Test func `unreachable servers are skipped`() async throws {
         try await withTestServer { server in
             var configuration = ClientConfiguration()
             configuration.shufflesServers = false
@@ -192,7 +192,7 @@ struct OwnServerTests {
         }
     }
 
-    @Test func `an address of IPv6 is understood`() async throws {
+    @Test func `the client connects to an IPv6 address`() async throws {
         let directory = try TemporaryDirectory()
         var configuration = testConfiguration(directory.path)
         configuration.clientPortAddress = "::1"
@@ -205,7 +205,7 @@ struct OwnServerTests {
         }
     }
 
-    @Test func `SASL proves who the client is, on each connection`() async throws {
+    @Test func `SASL authenticates each connection, and a wrong password fails`() async throws {
         let directory = try TemporaryDirectory()
         let users = directory.path + "/users"
         try "bob:se\"cret\n".write(toFile: users, atomically: true, encoding: .utf8)

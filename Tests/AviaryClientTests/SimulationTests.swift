@@ -12,7 +12,7 @@ struct SimulationTests {
     }
 
     /// On a thread of its own: other tests wait for those that tasks have.
-    @Test func `no request is lost, no watch forgotten and nothing told out of order`() async {
+    @Test func `simulated faults lose no request or watch and reorder nothing`() async {
         let (violation, counts) = await withCheckedContinuation { continuation in
             Thread.detachNewThread { continuation.resume(returning: Self.run()) }
         }

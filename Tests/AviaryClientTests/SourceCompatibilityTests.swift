@@ -2,7 +2,7 @@ import AviaryClient
 import Testing
 
 struct SourceCompatibilityTests {
-    @Test func `a method reference means the overload for bytes`() async throws {
+    @Test func `a method reference resolves to the overload for bytes`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 let create = zk.create

@@ -25,7 +25,7 @@ struct WatchTests {
     }
 
     /// As `GettingStarted` has it. Without the last `catch` the compiler of Swift 6.3 crashes here.
-    @Test func `a loop over a watch stands in a do that catches some errors`() async throws {
+    @Test func `a watch can be iterated inside a do with a conditional catch`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 func watchJobs() async throws(ClientError) -> Watch {
@@ -49,7 +49,7 @@ struct WatchTests {
         }
     }
 
-    @Test func `each kind of one-shot watch fires for what it is set on`() async throws {
+    @Test func `one-shot watches fire on creation, child changes and deletion`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 let creation = try await zk.existsAndWatch("/a")
@@ -85,7 +85,7 @@ struct WatchTests {
         }
     }
 
-    @Test func `a persistent watch and a recursive one tell all that happens in their reach`()
+    @Test func `persistent and recursive watches keep reporting changes within their scope`()
         async throws
     {
         try await withTestServer { server in
@@ -112,7 +112,7 @@ struct WatchTests {
         }
     }
 
-    @Test func `an event is there before the reply that shows the change`() async throws {
+    @Test func `a watch has fired by the time the triggering write returns`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 try await zk.create("/a")
@@ -161,7 +161,7 @@ struct WatchTests {
         }
     }
 
-    @Test func `cancelling and removing end the sequences`() async throws {
+    @Test func `cancelling or removing a watch ends its event sequence`() async throws {
         try await withTestServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 try await zk.create("/a")
@@ -180,7 +180,7 @@ struct WatchTests {
         }
     }
 
-    @Test func `a slow reader gets the newest of one node and the last of many`() async throws {
+    @Test func `a slow reader gets coalesced events, or a resync on overflow`() async throws {
         try await withTestServer { server in
             var configuration = ClientConfiguration()
             configuration.watchBuffer = 4
@@ -209,7 +209,7 @@ struct WatchTests {
         }
     }
 
-    @Test func `what happened between two connections is told`() async throws {
+    @Test func `changes made while disconnected fire watches after reconnecting`() async throws {
         try await withTestServer { server in
             let proxy = try await Proxy.start(to: server.servers)
             try await ZooKeeper.withSession(proxy.address + "\(server.root)") { zk in
@@ -244,7 +244,7 @@ struct WatchTests {
         }
     }
 
-    @Test func `more watches than go into one request are all set again`() async throws {
+    @Test func `watches are all restored even if they need several requests`() async throws {
         try await withTestServer { server in
             let proxy = try await Proxy.start(to: server.servers)
             try await ZooKeeper.withSession(proxy.address + "\(server.root)") { zk in

@@ -12,7 +12,7 @@ import Testing
             .map { $0.split(separator: "\t").map(String.init) }
     }
 
-    @Test func `short names are Apache's, and rules that fail there are refused at once`() throws {
+    @Test func `short names match Apache's, and rules invalid there fail to parse`() throws {
         let table = try Self.apachesAnswers()
         let principals = try table[0].dropFirst().map { try #require(KerberosPrincipal($0)) }
         for row in table.dropFirst() {
@@ -27,7 +27,7 @@ import Testing
     }
 
     @Test(arguments: UInt64(1)...4)
-    func `damaged rules are refused in one line, or give simple names`(seed: UInt64) throws {
+    func `mutated rules give a one-line error or valid short names`(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let table = try Self.apachesAnswers()
         let principals = table[0].dropFirst().compactMap(KerberosPrincipal.init)

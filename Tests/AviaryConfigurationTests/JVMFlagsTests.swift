@@ -44,7 +44,7 @@ import Testing
             "JVMFLAGS=@conf/flags",
             "JVMFLAGS=-XX:VMOptionsFile=conf/flags",
         ], ["java.env", "zookeeper-env.sh"])
-    func `plain forms take effect`(script: String, name: String) throws {
+    func `flags set with common shell syntax take effect`(script: String, name: String) throws {
         let (isProtected, warnings) = try parse(script, named: name)
         #expect(isProtected)
         #expect(warnings == [])

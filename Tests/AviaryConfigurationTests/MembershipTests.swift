@@ -26,14 +26,14 @@ func refusalOfMember(
             (["server.1=a:1:2", "server.2=b:1:2"], 2),
             (["server.1=a:1:2", "server.2=b:1:2", "server.3=c:1:2:observer"], 3),
         ] as [([String], Int?)])
-    func `the number of voters decides`(lines: [String], members: Int?) throws {
+    func `the voter count selects standalone or ensemble`(lines: [String], members: Int?) throws {
         let configuration = try parseMember(memberLimits + lines).configuration
         #expect(configuration.ensemble?.members.count == members)
         #expect(configuration.core.server == ServerID(1))
     }
 
     /// As after each restart of a container whose script appends them.
-    @Test func `lines about members may stand twice`() throws {
+    @Test func `a repeated server line causes a warning only if it differs`() throws {
         let (configuration, warnings) = try parseMember(threeMembers + threeMembers)
         #expect(configuration.ensemble?.members.count == 3)
         #expect(warnings.isEmpty)
@@ -43,7 +43,7 @@ func refusalOfMember(
     }
 
     @Test(arguments: [([], false), (["server.1=a:1:2", "server.2=b:1:2"], true)])
-    func `only a member has sessions of its own`(members: [String], expected: Bool) throws {
+    func `only members get local or read-only sessions`(members: [String], expected: Bool) throws {
         let keys = [
             "localSessionsEnabled=true", "localSessionsUpgradingEnabled=true",
             "readonlymode.enabled=true",
@@ -77,7 +77,7 @@ func refusalOfMember(
                 + "write a line as server.1=host:2888:3888 for each, or take this one out"
         ),
     ])
-    func `observers need an ensemble, and an ensemble a voter`(
+    func `observers without an ensemble, or an ensemble without voters, are refused`(
         lines: [String], reason: String
     ) throws {
         #expect(try refusalOfMember(of: memberLimits + lines) == reason)
@@ -89,7 +89,7 @@ func refusalOfMember(
     }
 
     @Test(arguments: [("initLimit", 10), ("syncLimit", 5)])
-    func `an ensemble needs its limits`(key: String, example: Int) throws {
+    func `an ensemble requires initLimit and syncLimit`(key: String, example: Int) throws {
         let without = threeMembers.filter { !$0.hasPrefix(key) }
         #expect(
             try refusalOfMember(of: without)
@@ -103,13 +103,13 @@ func refusalOfMember(
 
 @Suite struct `The number of a member` {
     @Test(arguments: ["2", "2\n", " 2 \r\n", "2\nanything", "002"])
-    func `it is on the first line of myid`(text: String) throws {
+    func `the server id is read from the first line of myid`(text: String) throws {
         let (configuration, warnings) = try parseMember(threeMembers, files: ["/data/myid": text])
         #expect(configuration.core.server == ServerID(2))
         #expect(warnings.isEmpty)
     }
 
-    @Test func `a myid that is missing is refused with what to write`() throws {
+    @Test func `a missing myid is refused with the command that creates it`() throws {
         #expect(
             try refusalOfMember(of: threeMembers, files: [:])
                 == "/data/myid: cannot be opened: No such file or directory; check that dataDir is "
@@ -127,21 +127,21 @@ func refusalOfMember(
                     + "one of 1, 2, 3"))
     }
 
-    @Test func `a myid of anything else is quoted in part and on one line`() throws {
+    @Test func `garbage in myid gives a short error without control characters`() throws {
         let junk = "\u{1B}" + String(repeating: "x", count: 10_000)
         let refusal = try refusalOfMember(of: threeMembers, files: ["/data/myid": junk])
         #expect(refusal.utf8.count < 250)
         #expect(refusal.unicodeScalars.allSatisfy { $0.value >= 0x20 })
     }
 
-    @Test func `a number that is not listed is refused with those that are`() throws {
+    @Test func `an unlisted myid is refused with the list of valid ids`() throws {
         #expect(
             try refusalOfMember(of: threeMembers, files: ["/data/myid": "7"])
                 == "/data/myid:1: 7 is not in the list of members in zoo.cfg, which are 1, 2, 3; "
                 + "write one of these, or add a line server.7=host:2888:3888")
     }
 
-    @Test func `an observer is one by its line, and a peerType that differs is told so`() throws {
+    @Test func `the server line overrides a conflicting peerType, with a warning`() throws {
         let lines = threeMembers + ["server.4=d:1:2:observer"]
         let (configuration, warnings) = try parseMember(
             lines + ["peerType=participant"], files: ["/data/myid": "4"])
@@ -158,14 +158,14 @@ func refusalOfMember(
                 + "write one of them")
     }
 
-    @Test func `peerType=observer on a standalone server is told so`() throws {
+    @Test func `peerType=observer on a standalone server causes a warning`() throws {
         #expect(
             try parseMember(memberLimits + ["peerType=observer"]).warnings == [
                 "zoo.cfg:6: peerType has no effect on a standalone server"
             ])
     }
 
-    @Test func `an even number of voters is told so`() throws {
+    @Test func `an even number of voters causes a warning`() throws {
         let four = threeMembers + ["server.4=d:1:2"]
         #expect(
             try parseMember(four).warnings == [
@@ -190,7 +190,7 @@ func refusalOfMember(
         (";[::1]:5", ["clientPort=5", "clientPortAddress=[0::1]"], "5 0::1"),
         (";10.0.0.1:5", ["clientPort=5", "clientPortAddress=0.0.0.0"], "5 10.0.0.1"),
     ])
-    func `a member's line and zoo.cfg agree`(
+    func `the client address comes from the server line, its own keys, or both if they agree`(
         client: String, others: [String], expected: String
     ) throws {
         let (configuration, warnings) = try parseMember(lines(client, others))
@@ -205,13 +205,13 @@ func refusalOfMember(
         (["clientPort=6"], "clientPort=6 contradicts 5"),
         (["clientPort=5\nclientPortAddress=10.0.0.2"], "clientPortAddress=10.0.0.2 contradicts 10"),
     ])
-    func `a contradiction is refused`(others: [String], reason: String) throws {
+    func `conflicting client addresses are refused`(others: [String], reason: String) throws {
         let refusal = try refusalOfMember(of: lines(";10.0.0.1:5", others))
         #expect(refusal.hasPrefix("zoo.cfg:\(others[0].contains("\n") ? 8 : 7): \(reason)"))
         #expect(refusal.hasSuffix("; write one of the two, or the same in both"))
     }
 
-    @Test func `names are compared as text, and a difference is told`() throws {
+    @Test func `clientPortAddress overrides the server line's host name, with a warning`() throws {
         let (configuration, warnings) = try parseMember(
             lines(";zoo1:5", ["clientPort=5", "clientPortAddress=10.0.0.1"]))
         #expect(configuration.clientPortAddress == "10.0.0.1")
@@ -222,7 +222,7 @@ func refusalOfMember(
             ])
     }
 
-    @Test func `the lines of others say nothing of this server`() throws {
+    @Test func `another member's client port does not set this server's`() throws {
         #expect(
             try refusalOfMember(of: lines("", ["server.4=d:1:2:observer;5"]))
                 == "zoo.cfg: clientPort is not set; write a line as clientPort=2181")
@@ -238,7 +238,7 @@ func refusalOfMember(
     }
 
     @Test(arguments: [[], ["reconfigEnabled=true"]])
-    func `H.42: its members count, and its name is the version`(others: [String]) throws {
+    func `H.42: a dynamic file sets members, and its name the version`(others: [String]) throws {
         let (configuration, warnings) = try parseMember(
             Self.lines + others, files: files(Self.members))
         #expect(warnings.isEmpty)
@@ -258,7 +258,7 @@ func refusalOfMember(
             ("zoo.dynamic.100000000", 0x1_0000_0000), ("zoo.dynamic.FF", 0xFF), ("zoo.-1", 0),
             ("zoo.ffffffffffffffffff", 0),
         ] as [(String, Int64)])
-    func `a name without a version is version 0`(name: String, version: Int64) throws {
+    func `the version is the file name's hex suffix, or 0`(name: String, version: Int64) throws {
         let (configuration, _) = try parseMember(
             memberLimits + ["dynamicConfigFile=\(name)"],
             files: ["/data/myid": "1", name: Self.members])
@@ -277,8 +277,7 @@ func refusalOfMember(
         ("server.2=b", ":2: server.2=b has 1 parts between colons where 3 or 4 belong; "),
         ("a=\\u12", ":2: \\u is not followed by four hexadecimal digits; "),
     ])
-    func `what does not belong there is refused with its name`(line: String, reason: String) throws
-    {
+    func `an invalid line is refused with the file's name`(line: String, reason: String) throws {
         let refusal = try refusalOfMember(of: Self.lines, files: files("server.1=a:1:2\n\(line)"))
         #expect(refusal.hasPrefix("/etc/zoo.cfg.dynamic.10000000a" + reason))
     }
@@ -292,7 +291,7 @@ func refusalOfMember(
     }
 
     @Test(arguments: ["server.1=a:1:2", "group.1=1", "weight.1=1"])
-    func `members are in one file`(line: String) throws {
+    func `member lines in zoo.cfg are refused if there is a dynamic file`(line: String) throws {
         #expect(
             try refusalOfMember(of: Self.lines + [line], files: files(Self.members))
                 == "zoo.cfg:7: \(line) belongs in /etc/zoo.cfg.dynamic.10000000a, which "
@@ -300,14 +299,14 @@ func refusalOfMember(
                 + "if this server is to join with other members")
     }
 
-    @Test func `one member in it is a standalone server with its client port`() throws {
+    @Test func `a dynamic file with one member gives a standalone server and its port`() throws {
         let (configuration, _) = try parseMember(
             ["dynamicConfigFile=/d"], files: ["/d": "server.1=a:1:2;7"])
         #expect(configuration.ensemble == nil)
         #expect(configuration.clientPort == 7)
     }
 
-    @Test func `H.43: a change of members that is not decided binds, or stops the start`() throws {
+    @Test func `H.43: a pending reconfig loads with reconfigEnabled, or else is refused`() throws {
         var files = files(Self.members)
         files["zoo.cfg.dynamic.next"] = Self.members + "\nversion=10000000b"
         let refusal = try refusalOfMember(of: Self.lines, files: files)

@@ -56,14 +56,14 @@ import Testing
         ("1500MS", "1500ms"),
         ("12h", "12"), ("1d", "24"), ("0m", "0"), ("-5s", "0"),
     ])
-    func `a purge interval has hours or a unit`(written: String, shown: String) throws {
+    func `a purge interval takes a unit, by default hours`(written: String, shown: String) throws {
         let configuration = try parse("autopurge.purgeInterval=\(written)").configuration
         let setting = ConfigurationKey.named("autopurge.purgeInterval")?.setting
         #expect(setting?.text(in: configuration) == shown)
     }
 
     @Test(arguments: ["m", "1.5h", "30 m", "30min", "1h30m", "99999999999d"])
-    func `any other interval is refused`(written: String) {
+    func `a malformed or overflowing purge interval is refused`(written: String) {
         #expect(throws: ConfigurationError.self) { try parse("autopurge.purgeInterval=\(written)") }
     }
 

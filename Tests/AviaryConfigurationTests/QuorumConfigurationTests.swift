@@ -7,7 +7,7 @@ import Zab
 @testable import AviaryServer
 
 @Suite struct `The keys of an ensemble` {
-    @Test func `every key reaches its field`() throws {
+    @Test func `quorum keys set their configuration fields`() throws {
         let configuration = try parseMember(
             threeMembers + [
                 "standaloneEnabled=false", "connectToLearnerMasterLimit=7", "cnxTimeout=8",
@@ -54,7 +54,7 @@ import Zab
         #expect(configuration.quorum == quorum)
     }
 
-    @Test func `what is not set has ZooKeeper's default`() throws {
+    @Test func `unset quorum keys have ZooKeeper's defaults`() throws {
         let values = ConfigurationKey.quorum.compactMap { key in
             key.setting.map { "\(key.name)=\($0.text(in: .default))" }
         }
@@ -95,7 +95,7 @@ import Zab
         ("commitLogCount=10", "is raised from 10 to 500, the minimum"),
         ("snapshotSizeFactor=1.5", "is above 1, so it is reset to 0.33"),
     ])
-    func `a value that is not followed is warned about`(line: String, message: String) throws {
+    func `an ignored or adjusted value causes a warning`(line: String, message: String) throws {
         let key = line.prefix { $0 != "=" }
         #expect(try parseMember(threeMembers + [line]).warnings == ["zoo.cfg:9: \(key) \(message)"])
     }
@@ -105,7 +105,7 @@ import Zab
         "sslQuorum=false", "portUnification=false", "quorum.auth.enableSasl=false",
         "snapshotSizeFactor=1",
     ])
-    func `a value that asks for nothing is taken in silence`(line: String) throws {
+    func `a default or harmless value causes no warning`(line: String) throws {
         #expect(try parseMember(threeMembers + [line]).warnings.isEmpty)
     }
 
@@ -118,7 +118,7 @@ import Zab
         ("cnxTimeout=0", "is too low; write milliseconds from 1"),
         ("leaderServes=true", "is neither yes nor no; write one of them"),
     ])
-    func `H.57: what Aviary cannot do is refused with advice`(line: String, reason: String) throws {
+    func `H.57: unsupported values are refused with advice`(line: String, reason: String) throws {
         #expect(
             try refusalOfMember(of: threeMembers + [line]).hasPrefix("zoo.cfg:9: \(line) \(reason)")
         )
@@ -132,7 +132,7 @@ import Zab
         ),
         (["enableSasl=true"], "quorum.auth.enableSasl=true needs the users' file; name it with"),
     ])
-    func `members that could not authenticate are refused`(
+    func `incomplete quorum SASL settings are refused`(
         keys: [String], reason: String
     ) throws {
         let lines = keys.map { "quorum.auth.\($0)" }
@@ -147,7 +147,7 @@ import Zab
                 .hasPrefix("zoo.cfg: fips-mode=true does not allow quorum.auth.enableSasl=true"))
     }
 
-    @Test func `a shortest interval above the longest is refused`() throws {
+    @Test func `a minimum notification interval above the maximum is refused`() throws {
         #expect(
             try refusalOfMember(of: threeMembers + ["fastleader.minNotificationInterval=70000"])
                 == "zoo.cfg:9: fastleader.minNotificationInterval (70000) is above "
@@ -156,7 +156,7 @@ import Zab
 }
 
 @Suite struct `What a member is told` {
-    @Test func `the configuration reaches the settings of the quorum`() throws {
+    @Test func `quorumSettings reflects the parsed configuration`() throws {
         let configuration = try parseMember(
             threeMembers + [
                 "server.4=d:1:2:observer", "connectToLearnerMasterLimit=7",
@@ -188,7 +188,7 @@ import Zab
         #expect(configuration.quorumSettings() == expected)
     }
 
-    @Test func `a negative size factor reads no log`() throws {
+    @Test func `a negative snapshotSizeFactor disables syncing from the log`() throws {
         let configuration = try parseMember(threeMembers + ["snapshotSizeFactor=-0.5"])
             .configuration
         #expect(!configuration.quorumSettings().readsLog)
@@ -226,7 +226,7 @@ import Zab
                 """))
     }
 
-    @Test func `conf of an observer and of a standalone server`() throws {
+    @Test func `conf shows an observer's id and peerType, and id 0 when standalone`() throws {
         let observer = try parseMember(
             threeMembers + ["server.4=d:1:2:observer"], files: ["/data/myid": "4"]
         ).configuration

@@ -3,7 +3,7 @@ import Testing
 @testable import AviaryConfiguration
 
 @Suite struct `Security in a zoo.cfg` {
-    @Test func `every key about authentication reaches its field`() throws {
+    @Test func `authentication keys set their configuration fields`() throws {
         let (configuration, warnings) = try parse(
             "DigestAuthenticationProvider.enabled=false",
             "DigestAuthenticationProvider.digestAlg=sha-256",
@@ -33,14 +33,14 @@ import Testing
         #expect(warnings.isEmpty)
     }
 
-    @Test func `enforced schemes are those that are named`() throws {
+    @Test func `the listed auth schemes are required when enforcement is on`() throws {
         let configuration = try parse(
             "enforce.auth.enabled=true", "enforce.auth.schemes=digest, ip"
         ).configuration
         #expect(configuration.security.requiredSchemes == ["digest", "ip"])
     }
 
-    @Test func `named schemes that are not enforced count for nothing`() throws {
+    @Test func `the listed auth schemes are ignored when enforcement is off`() throws {
         let configuration = try parse("enforce.auth.schemes=digest").configuration
         #expect(configuration.security.requiredSchemes.isEmpty)
     }
@@ -59,7 +59,7 @@ import Testing
         ["DigestAuthenticationProvider.digestAlg=CRC32"],
         ["connection_throttle_drop_increase=1.5"],
     ])
-    func `what would shut everyone out, or look safe and not be, is refused`(
+    func `security settings that would lock out all clients or be ineffective are refused`(
         lines: [String]
     ) throws {
         let text = (["dataDir=/data", "clientPort=2181"] + lines).joined(separator: "\n")
@@ -68,7 +68,7 @@ import Testing
         }
     }
 
-    @Test func `a provider that is not there is warned about`() throws {
+    @Test func `an unknown auth provider causes a warning`() throws {
         let warnings = try parse("authProvider.1=org.example.Own").warnings
         #expect(
             warnings == [
@@ -88,7 +88,7 @@ import Testing
             ])
     }
 
-    @Test func `every throttle reaches its field`() throws {
+    @Test func `throttling keys set their configuration fields`() throws {
         let configuration = try parse(
             "request_throttle_max_requests=1", "throttled_op_wait_time=2",
             "largeRequestThreshold=3", "largeRequestMaxBytes=4", "nio.sessionlessCnxnTimeout=5",

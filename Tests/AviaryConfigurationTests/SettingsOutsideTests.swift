@@ -20,7 +20,7 @@ import Testing
         ("quorum.auth.kerberos.servicePrincipal=zk/_HOST", "quorum.auth.enableSasl=true"),
         ("metricsProvider.httpsPort=7443", "metricsProvider.className="),
     ])
-    func `a key without its switch is reported`(line: String, needed: String) throws {
+    func `a key of a disabled feature causes a warning`(line: String, needed: String) throws {
         let warning = try #require(try parse(line).warnings.first)
         #expect(warning.isAdvisory)
         #expect(warning.message.hasPrefix("has no effect without \(needed)"))
@@ -65,7 +65,7 @@ import Testing
         #expect(messages.contains { $0.contains("are both 2181") })
     }
 
-    @Test func `options for Java count where the file has none`() throws {
+    @Test func `JVM flags apply unless zoo.cfg sets the same key`() throws {
         let flags = """
             -Xmx1g -Djute.maxbuffer=4000000 "-Dzookeeper.4lw.commands.whitelist=ruok, mntr" \
             -Dzookeeper.snapCount=5 -Dzookeeper.log.dir=/logs -Dcom.sun.management.jmxremote
@@ -102,21 +102,21 @@ import Testing
     }
 
     /// Apache's server reads these from the file alone.
-    @Test func `an option that Apache does not heed is not heeded`() throws {
+    @Test func `a JVM flag that Apache ignores is ignored`() throws {
         let (configuration, warnings) = try parse(
             environment: ["JVMFLAGS": "-Dzookeeper.tickTime=5"])
         #expect(configuration.core.tickTimeMilliseconds == 3000)
         #expect(warnings.isEmpty)
     }
 
-    @Test func `a mistake names the variable`() throws {
+    @Test func `the error for an invalid JVM flag names its environment variable`() throws {
         let error = try #require(throws: ConfigurationError.self) {
             try parse(environment: ["JVMFLAGS": "-Djute.maxbuffer=4m"])
         }
         #expect(error.description.hasPrefix("JVMFLAGS: jute.maxbuffer=4m is not a whole number"))
     }
 
-    @Test func `options of the command line count in any case`() throws {
+    @Test func `command-line options override zoo.cfg`() throws {
         let (configuration, warnings) = try parse(
             options: [("--port", "clientPort", "7"), ("--data-dir", "dataDir", "/other/")])
         #expect(configuration.clientPort == 7)
@@ -126,7 +126,7 @@ import Testing
 }
 
 @Suite struct `The manual's page about configuration` {
-    @Test func `it has the tables that the program prints`() throws {
+    @Test func `the configuration page ends with the tables that the program prints`() throws {
         let page = try String(
             contentsOf: repository.appending(path: "docs/configuration.md"), encoding: .utf8)
         #expect(
@@ -141,7 +141,7 @@ import Testing
         "zookeeper.observer.syncEnabled", "jvm.pause.warn-threshold.ms", "quorum.cnxn.threads.size",
         "multiAddress.reachabilityCheckTimeoutMs", "metricsProvider.className", "group.2",
     ])
-    func `a key of ZooKeeper's has a row`(key: String) {
+    func `ZooKeeper's keys are found in the key table`(key: String) {
         #expect(ConfigurationKey.named(ConfigurationKey.canonicalName(of: key)) != nil)
     }
 }

@@ -31,14 +31,14 @@ private func refusal(after lines: String...) throws -> String {
 }
 
 @Suite struct `The values of a zoo.cfg` {
-    @Test func `every key that the program lists has an effect, and its example is fine`() throws {
+    @Test func `every listed key's example parses without a warning`() throws {
         let text = ZooCfg.keys.joined(separator: "\n")
         var reading = ZooCfgReading(file: "zoo.cfg")
         try reading.take(try ZooCfg.entries(of: text, file: "zoo.cfg"))
         #expect(reading.warnings.map(\.description) == [])
     }
 
-    @Test func `a memory limit that was meant in another unit is refused`() throws {
+    @Test func `a memory limit below 32 MiB is refused with a hint about the unit`() throws {
         for bytes in [1, 512, (32 << 20) - 1] {
             #expect(try refusal(after: "memoryLimit=\(bytes)").contains("the unit is bytes"))
         }
@@ -68,7 +68,7 @@ private func refusal(after lines: String...) throws -> String {
         #expect(warnings.isEmpty)
     }
 
-    @Test func `what is not set has ZooKeeper's default`() throws {
+    @Test func `unset keys have ZooKeeper's defaults`() throws {
         let configuration = try parse().configuration
         #expect(configuration == ServerConfiguration(dataDir: "/data", clientPort: 2181))
         #expect(configuration.clientPortAddress == nil)
@@ -81,7 +81,7 @@ private func refusal(after lines: String...) throws -> String {
         #expect(configuration.fourLetterWords == .words([]))
     }
 
-    @Test func `every key that Aviary acts on reaches its field`() throws {
+    @Test func `supported keys set their configuration fields`() throws {
         let hash = String(repeating: "A", count: 27) + "="
         let (configuration, warnings) = try parse(
             "dataLogDir=/log/", "clientPortAddress=[::1]", "clientPortListenBacklog=128",
@@ -130,7 +130,7 @@ private func refusal(after lines: String...) throws -> String {
         #expect(configuration.core.maximumSessionTimeoutMilliseconds == 10_000)
     }
 
-    @Test func `a limit below 1 is none`() throws {
+    @Test func `a zero or negative limit is disabled`() throws {
         let configuration = try parse(
             "maxClientCnxns=-1", "maxCnxns=-1", "snapSizeLimitInKb=-5", "globalOutstandingLimit=0",
             "autopurge.purgeInterval=-1", "snapshot.compression.method=GZ"
@@ -143,7 +143,7 @@ private func refusal(after lines: String...) throws -> String {
         #expect(configuration.snapshotCompression == .gz)
     }
 
-    @Test func `the prefix of Java's properties may stand before any key`() throws {
+    @Test func `keys are accepted with the zookeeper property prefix`() throws {
         let (configuration, warnings) = try parse(
             "zookeeper.snapCount=7", "zookeeper.jute.maxbuffer=4096", "zookeeper.tickTime=100")
         #expect(configuration.core.snapCount == 7)
@@ -188,7 +188,7 @@ private func refusal(after lines: String...) throws -> String {
         #expect("\(configuration.clientPort) \(address)" == expected)
     }
 
-    @Test func `without a file the server is for this machine only`() {
+    @Test func `the default configuration listens only on loopback`() {
         let configuration = ServerConfiguration.default
         #expect(configuration.clientPortAddress == "127.0.0.1")
         #expect(configuration.clientPort == 2181)
@@ -203,7 +203,7 @@ private func refusal(after lines: String...) throws -> String {
                 == ["zoo.cfg:3: tickTim is not a key of zoo.cfg and is ignored"])
     }
 
-    @Test func `a key that is nearly one says which`() throws {
+    @Test func `a key in the wrong case gets a spelling suggestion`() throws {
         let warnings = try parse("TICKTIME=5").warnings
         #expect(warnings.count == 1)
         #expect(warnings.first?.hasSuffix("tickTime may be meant") == true)
@@ -215,7 +215,7 @@ private func refusal(after lines: String...) throws -> String {
         "kerberos.minReLoginTimeMs", "kinit", "messageTracker.Enabled",
         "follower.skipLearnerRequestToNextProcessor", "flushDelay",
     ])
-    func `a key of ZooKeeper's that does nothing here is warned about`(key: String) throws {
+    func `a ZooKeeper key without effect in Aviary causes a warning`(key: String) throws {
         let warnings = try parse("\(key)=1").warnings
         #expect(warnings.count == 1)
         #expect(warnings.first?.hasPrefix("zoo.cfg:3: \(key) has no effect: ") == true)
@@ -235,7 +235,7 @@ private func refusal(after lines: String...) throws -> String {
         ("clientPortAddress=", "has no value, so the server listens on all addresses"),
         ("snapshot.compression.method=zip", "is not known, so snapshots are not compressed"),
     ])
-    func `a value that means something else than it seems is warned about`(
+    func `a value that is probably not interpreted as intended causes a warning`(
         line: String, message: String
     ) throws {
         let key = line.prefix { $0 != "=" }
@@ -244,11 +244,11 @@ private func refusal(after lines: String...) throws -> String {
         #expect(warnings.first?.hasPrefix("zoo.cfg:3: \(key) \(message)") == true)
     }
 
-    @Test func `a line that says the same again is no mistake`() throws {
+    @Test func `an identical duplicate line causes no warning`() throws {
         #expect(try parse("tickTime=100", "tickTime=100").warnings == [])
     }
 
-    @Test func `the last of two values counts, and a warning says so`() throws {
+    @Test func `the last value of a duplicate key wins, with a warning`() throws {
         let (configuration, warnings) = try parse("tickTime=nonsense", "tickTime=100")
         #expect(configuration.core.tickTimeMilliseconds == 100)
         #expect(warnings == ["zoo.cfg:4: tickTime replaces the value given on line 3"])
@@ -261,13 +261,13 @@ private func refusal(after lines: String...) throws -> String {
             "zoo.cfg:3: autopurge.snapRetainCount is raised from 0 to 3, the minimum"
         ),
     ])
-    func `a value that is not quite followed is warned about`(
+    func `a value below the minimum is raised to the minimum, with a warning`(
         line: String, warning: String
     ) throws {
         #expect(try parse(line).warnings == [warning])
     }
 
-    @Test func `a warning is one line whatever the key holds`() throws {
+    @Test func `a newline in a key is escaped in the warning`() throws {
         #expect(
             try parse("a\\nb=1").warnings
                 == ["zoo.cfg:3: a\\nb is not a key of zoo.cfg and is ignored"])
@@ -279,7 +279,7 @@ private func refusal(after lines: String...) throws -> String {
         "tickTime=3s", "tickTime=3 000", "tickTime=3_000", "maxCnxns=1e3", "snapCount=ten",
         "jute.maxbuffer=0x", "jute.maxbuffer=0x-1", "clientPort=99999999999999999999",
     ])
-    func `what is not a number is refused`(line: String) throws {
+    func `a malformed number is refused`(line: String) throws {
         let refusal = try refusal(after: line)
         #expect(refusal.hasPrefix("zoo.cfg:3: \(line) is not a whole number; write "))
     }
@@ -327,11 +327,11 @@ private func refusal(after lines: String...) throws -> String {
                 + "from 0 to 65535, as in host:2888:3888;2181"
         ),
     ])
-    func `a file without the necessary is refused`(text: String, expected: String) throws {
+    func `dataDir and a valid client port are required`(text: String, expected: String) throws {
         #expect(try refusal(of: text) == expected)
     }
 
-    @Test func `a shortest timeout above the longest is refused at the later line`() throws {
+    @Test func `a minSessionTimeout above the maximum is refused with its line number`() throws {
         let refusal = try refusal(after: "minSessionTimeout=70000", "tickTime=3000")
         #expect(
             refusal.hasPrefix(
@@ -366,7 +366,7 @@ private func refusal(after lines: String...) throws -> String {
         #expect([entry.key, entry.value] == [key, value])
     }
 
-    @Test func `lines are counted over comments, continuations and all kinds of ends`() throws {
+    @Test func `line numbers account for comments, continuations and all line endings`() throws {
         let text = "# c\r\na=1\r\rb=\\\n2\n\\\n\nc=3"
         #expect(
             try PropertiesText.entries(of: text) == [
@@ -376,7 +376,7 @@ private func refusal(after lines: String...) throws -> String {
     }
 
     @Test(arguments: ["", "\n \t\n", "# only a comment", "\\", "! a \\"])
-    func `a text without entries has none`(text: String) throws {
+    func `blank or comment-only text has no entries`(text: String) throws {
         #expect(try PropertiesText.entries(of: text).isEmpty)
     }
 
@@ -386,7 +386,7 @@ private func refusal(after lines: String...) throws -> String {
         #expect(refusal.hasPrefix("zoo.cfg:2: \\u is not followed by four hexadecimal digits; "))
     }
 
-    @Test func `a text cut anywhere is read or refused, never worse`() throws {
+    @Test func `text truncated at any position does not crash the parser`() throws {
         let text = "# c\na = 1 \\\n  2\\u0041\\t\r\nb:\\\n\n!\nc\\\\=\\\n"
         for length in 0...text.unicodeScalars.count {
             let cut = String(String.UnicodeScalarView(text.unicodeScalars.prefix(length)))

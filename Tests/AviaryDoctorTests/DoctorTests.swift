@@ -64,7 +64,7 @@ import Zab
         return findings(facts).map(\.check)
     }
 
-    @Test func `nothing is found in a healthy ensemble, and every check is made`() {
+    @Test func `every check runs on a healthy ensemble and reports nothing`() {
         for check in DoctorCheck.all {
             guard case .found(let findings) = check.outcome(Self.healthy) else {
                 Issue.record("\(check.name) was not made")
@@ -74,11 +74,11 @@ import Zab
         }
     }
 
-    @Test func `names of checks are told apart`() {
+    @Test func `check names are unique`() {
         #expect(Set(DoctorCheck.all.map(\.name)).count == DoctorCheck.all.count)
     }
 
-    @Test func `members that are gone, frozen, alone or without a leader are found`() {
+    @Test func `down, hung, standalone and leaderless members are reported`() {
         #expect(Self.checks { $0.members[0].reach = .silent } == ["gone", "no-spare"])
         #expect(
             Self.checks { $0.members[0].reach = .refused("nothing listens there") } == [
@@ -94,7 +94,7 @@ import Zab
         #expect(Self.checks { $0.members[1].now.values?["synced_followers"] = "1" } == ["no-spare"])
     }
 
-    @Test func `an election that may have lost writes is found, also after another one`() {
+    @Test func `an election that may have lost writes is reported, even after a later one`() {
         var facts = Self.healthy
         facts.members[0].now.values?["possible_data_loss_after_zxid"] = "\(0x1_0000_0007)"
         let findings = Self.findings(facts)
@@ -159,7 +159,7 @@ import Zab
             ])
     }
 
-    @Test func `a removed member that still follows is no spare`() {
+    @Test func `a removed member that still follows does not count as a spare voter`() {
         #expect(
             Self.checks { $0.members[1].now.values?["synced_non_voting_followers"] = "1" } == [
                 "no-spare"
@@ -178,7 +178,7 @@ import Zab
     }
 
     @Test(arguments: UInt64(1)...20)
-    func `with groups and weights, the spare voters are what the worst failures allow`(seed: UInt64)
+    func `with groups and weights, spare voters equal the worst-case fault tolerance`(seed: UInt64)
     {
         var random = SeededRandom(seed: seed)
         let ids = (Int64(1)...7).map { ServerID($0) }
@@ -209,7 +209,7 @@ import Zab
             } == found)
     }
 
-    @Test func `full and hung disks are found`() {
+    @Test func `full and hung disks are reported`() {
         #expect(
             Self.checks { $0.members[0].now.server["Log"] = "not writable" } == [
                 "no-spare", "stalled-writes",
@@ -219,7 +219,7 @@ import Zab
         #expect(Self.checks { $0.members[0].now.disk = (30, 100) } == [])
     }
 
-    @Test func `an open root is found where clients have identities`() {
+    @Test func `an open root ACL is reported when clients use authentication or TLS`() {
         #expect(Self.checks { $0.isAuthenticated = true } == ["open-root"])
         #expect(
             Self.checks { $0.members[0].now.settings?["secureClientPort"] = "2281" } == [
@@ -231,7 +231,7 @@ import Zab
         arguments: [
             ("2", .inSync, 1), ("1", .down, 0), (nil, .unknown, 0),
         ] as [(String?, EnsembleView.State, Int)])
-    func `a member that was not reached is what its leader says, or unknown`(
+    func `an unreached member's state is inferred from the leader's count, or else unknown`(
         syncedFollowers: String?, state: EnsembleView.State, spare: Int
     ) {
         var facts = Self.healthy
@@ -244,7 +244,7 @@ import Zab
         #expect(diagnosis.unexamined.count == (state == .down ? 0 : 1))
     }
 
-    @Test func `a server that answers in another member's place says nothing of that member`() {
+    @Test func `a member's state is unknown if another server answers at its address`() {
         var facts = Self.healthy
         facts.members[2].now = facts.members[0].now
         facts.members[1].now.values = nil
@@ -261,7 +261,7 @@ import Zab
             ])
     }
 
-    @Test func `wrong numbers, names, settings and clocks are found`() {
+    @Test func `a wrong myid, differing settings, clock skew and bad host names are reported`() {
         let taken = Self.checks { $0.members[0].now.settings?["serverId"] = "2" }
         #expect(taken.contains("wrong-myid"))
         #expect(
@@ -273,7 +273,7 @@ import Zab
             } == ["names"])
     }
 
-    @Test func `disks, trees and transactions are looked at`() {
+    @Test func `disk problems, lag, digest mismatches and zxid exhaustion are reported`() {
         #expect(
             Self.checks {
                 $0.members[0].now.values?["cnt_fsynctime"] = "600"
@@ -303,7 +303,7 @@ import Zab
             } == ["zxids"])
     }
 
-    @Test func `what is only so for a while is nothing`() {
+    @Test func `transient digest mismatches, write bursts and rolling restarts are not reported`() {
         // A tree that was still being read.
         #expect(
             Self.checks { facts in
@@ -327,7 +327,7 @@ import Zab
             } == [])
     }
 
-    @Test func `elections again and again are found on any member`() {
+    @Test func `frequent elections are reported even if only a follower counted them`() {
         let problems = Self.findings(
             {
                 var facts = Self.healthy
@@ -340,7 +340,7 @@ import Zab
         #expect(problems == ["There have been 6 elections within 10 minutes."])
     }
 
-    @Test func `lists differ by their members and votes, not by the names of hosts`() throws {
+    @Test func `member lists are compared by membership, not by host name`() throws {
         func list(_ hosts: String...) throws -> EnsembleConfiguration {
             try EnsembleConfiguration(
                 lines: hosts.enumerated().map {
@@ -359,7 +359,7 @@ import Zab
             ])
     }
 
-    @Test func `the leader's count does not vouch for a voter whose host is silent`() {
+    @Test func `an unresponsive voter is unknown even if the leader counts it as synced`() {
         var facts = Self.healthy
         facts.members.removeLast()
         #expect(facts.view?.spareVoters == 1)
@@ -368,14 +368,14 @@ import Zab
         #expect(facts.view?.spareVoters == 0)
     }
 
-    @Test func `nobody is told to start a removed server`() {
+    @Test func `a removed server is reported as a non-member, not as down`() {
         var facts = Self.healthy
         facts.members.append(
             MemberFacts("zk4:2181", reach: .refused("refuses"), before: .init(), now: .init()))
         #expect(Self.findings(facts).map(\.problem) == ["zk4:2181 is not a member."])
     }
 
-    @Test func `the attempts of a server that waited to be added are no elections`() {
+    @Test func `a joining server's election attempts are not reported as elections`() {
         #expect(
             Self.checks {
                 $0.members[0].now.values?["looking_count"] = "17"
@@ -384,7 +384,7 @@ import Zab
             } == [])
     }
 
-    @Test func `outdated revocation lists, low memory and unfinished changes are found`() {
+    @Test func `outdated revocation lists, low memory and unfinished changes are reported`() {
         #expect(
             Self.checks {
                 $0.members[0].now.values?["tls_crl_bytes"] = "500"
@@ -436,7 +436,7 @@ import Zab
         #expect(Self.findings(facts).map { $0.advice.contains("multiRead") } == [true])
     }
 
-    @Test func `one hint names all missing words, but none that timed out`() {
+    @Test func `one whitelist hint names all missing commands, except those that timed out`() {
         var facts = Self.healthy
         for index in facts.members.indices {
             facts.members[index].now.values = nil
@@ -451,7 +451,7 @@ import Zab
             ])
     }
 
-    @Test func `what was not to be had is named`() {
+    @Test func `a check that lacks data is skipped with a remedy`() {
         func need(_ name: String, _ change: (inout EnsembleFacts) -> Void) -> String? {
             var facts = Self.healthy
             change(&facts)
@@ -483,7 +483,7 @@ import Zab
             } == "restore quorum first")
     }
 
-    @Test func `what comes near a limit is found`() {
+    @Test func `values close to a limit are reported`() {
         let cases = [
             ("max_client_response_size", "1000000", "large-answers"),
             ("max_proposal_size", "990000", "large-requests"),
@@ -508,7 +508,7 @@ import Zab
             } == ["connection-limit"])
     }
 
-    @Test func `releases that lose data, and certificates that end, are found`() {
+    @Test func `data-losing releases, expiring certificates and open admin ports are reported`() {
         #expect(
             Self.checks { facts in
                 for index in facts.members.indices {

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 struct ReservedPortTests {
-    @Test func `the port of a stopped server does not look free`() async throws {
+    @Test func `a stopped server's port stays reserved`() async throws {
         try await TestingServer.withServer { server in
             await server.stop()
             let descriptor = socket(AF_INET, CInt(SOCK_STREAM.rawValue), 0)

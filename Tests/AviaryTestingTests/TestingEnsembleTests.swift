@@ -20,7 +20,7 @@ struct TestingEnsembleTests {
     }
 
     @Test(arguments: [false, true])
-    func `an ensemble goes on without its leader, which comes back`(
+    func `an ensemble survives losing its leader, which rejoins as a follower`(
         isKilled: Bool
     ) async throws {
         try await TestingEnsemble.withEnsemble { ensemble in
@@ -95,7 +95,7 @@ struct TestingEnsembleTests {
         }
     }
 
-    @Test func `a client that is cut off goes on with its session, and not before it may`()
+    @Test func `a cut-off client resumes its session, but only after the cut-off ends`()
         async throws
     {
         try await TestingEnsemble.withEnsemble { ensemble in
@@ -120,7 +120,7 @@ struct TestingEnsembleTests {
         }
     }
 
-    @Test func `no majority, no leader`() async throws {
+    @Test func `an ensemble does not serve until a majority is running`() async throws {
         try await TestingEnsemble.withEnsemble { ensemble in
             await ensemble.members[0].stop()
             await ensemble.members[1].stop()

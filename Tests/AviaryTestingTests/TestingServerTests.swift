@@ -7,7 +7,7 @@ import Testing
 @Suite(.timeLimit(.minutes(2)))
 struct TestingServerTests {
     /// SwiftNIO prints a line for such a task, and will end the process in a later version.
-    @Test func `a server that stops leaves no task to its threads`() async {
+    @Test func `a stopping server schedules no task on a closed event loop`() async {
         await #expect(processExitsWith: .success) {
             setenv("SWIFTNIO_STRICT", "1", 1)
             for _ in 0..<20 {
@@ -39,7 +39,7 @@ struct TestingServerTests {
         }
     }
 
-    @Test func `what is not there cannot be expired or cut off`() async throws {
+    @Test func `expiring or cutting off an unknown session throws`() async throws {
         try await TestingServer.withServer { server in
             await #expect(throws: TestingError.self) {
                 try await server.expireSession(SessionID(77))
@@ -52,7 +52,7 @@ struct TestingServerTests {
         }
     }
 
-    @Test func `a client that is cut off goes on with its session`() async throws {
+    @Test func `a cut-off client reconnects with the same session`() async throws {
         try await TestingServer.withServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 try await zk.create("/e", mode: .ephemeral)
@@ -68,7 +68,7 @@ struct TestingServerTests {
         }
     }
 
-    @Test func `a client is kept out for as long as a test wants`() async throws {
+    @Test func `withSessionCutOff blocks only that client, until its body returns`() async throws {
         try await TestingServer.withServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 try await zk.create("/e", mode: .ephemeral)
@@ -110,7 +110,7 @@ struct TestingServerTests {
         }
     }
 
-    @Test func `settings are those of zoo cfg, and a mistake in them is told`() async throws {
+    @Test func `zoo.cfg settings apply, and an invalid one throws with its key`() async throws {
         try await TestingServer.withServer(settings: ["minSessionTimeout": "5000"]) { server in
             var configuration = ClientConfiguration()
             configuration.sessionTimeout = .seconds(1)
@@ -127,7 +127,7 @@ struct TestingServerTests {
         #expect(error?.message.contains("tickTime") == true)
     }
 
-    @Test func `nothing of it is left, whatever a test throws`() async throws {
+    @Test func `the data directory is removed even if the test throws`() async throws {
         struct Mistake: Error {}
         var directory: String?
         await #expect(throws: Mistake.self) {

@@ -166,7 +166,7 @@ struct EnsemblePlanTests {
         #expect(try EnsemblePlan(.transfer(to: ServerID(1)), view).completion != nil)
     }
 
-    @Test func `a change that only resembles a finished one is refused`() throws {
+    @Test func `a change that only partly matches the current membership is refused`() throws {
         let view = try Self.view(voters: 3, observers: [4], up: [1, 2, 3, 4])
         let moved = try EnsembleConfiguration.Member(line: "3=other:2888:3888")
         for change in [
@@ -185,7 +185,7 @@ struct EnsemblePlanTests {
         #expect(voters(after: .transfer(to: nil), view) == [[1, 3], [1, 2, 3]])
     }
 
-    @Test func `a single voter gets its second without an observer phase`() throws {
+    @Test func `a second voter joins without an observer phase`() throws {
         let change = EnsembleChange.apply(try (1...3).map(Self.member))
         #expect(
             voters(after: change, try Self.view(voters: 1, up: [1])) == [
@@ -215,7 +215,7 @@ struct EnsemblePlanTests {
         ("1=zk1:2888:3888 2=zk2:2888:3888 257=zk9:2888:3888", "last eight bits"),
         ("1=zk1:2888:3888", "only voter"), ("1=zk1:2888:3888:observer", "only voter"),
     ])
-    func `a wrong list is refused`(lines: String, reason: String) throws {
+    func `an invalid member list is refused`(lines: String, reason: String) throws {
         let members = try lines.split(separator: " ").map {
             try EnsembleConfiguration.Member(line: String($0))
         }

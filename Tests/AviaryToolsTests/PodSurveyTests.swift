@@ -67,7 +67,7 @@ struct PodSurveyTests {
         #expect(survey.ids.filter(survey.shouldReconcile) == [Self.id(1)])
     }
 
-    @Test func `an unlisted pod keeps the last spare vote until it is removed`() throws {
+    @Test func `a scaled-away pod with the last spare vote waits until it is removed`() throws {
         let lists = [3, 3, 3, 5, 5]
         #expect(
             try Self.survey("sss-t", lists: lists).obstacle(toStopping: Self.id(4)) == .unlisted)
@@ -80,7 +80,7 @@ struct PodSurveyTests {
         #expect(survey.obstacle(toStopping: Self.id(2)) == .passwords)
     }
 
-    @Test func `force reaches a terminating pod through another`() throws {
+    @Test func `a force flag on another pod lets a terminating pod stop`() throws {
         let survey = try Self.survey("xst") { $1.isForced = $0 == 1 }
         #expect(survey.obstacle(toStopping: Self.id(2)) == nil)
     }
@@ -91,7 +91,7 @@ struct PodSurveyTests {
         #expect(survey.obstacle(toStopping: Self.id(lists[0])) == .unlisted)
     }
 
-    @Test func `no stop without a limit takes the quorum of five voters`() throws {
+    @Test func `a pod's stop is blocked when only three of five voters serve`() throws {
         let states = (0..<5).reduce([""]) { all, _ in all.flatMap { a in "stlx".map { a + [$0] } } }
         for pods in states {
             let survey = try Self.survey(pods)
@@ -137,7 +137,7 @@ struct PodSurveyTests {
             ("ssstttt", 7, [3, 7, 7, 7, 7, 7, 7], false), ("sss", 3, [3, 3, 3], false),
             ("ssstc", 5, [3, 3, 3, 5, 5], false), ("sssss", 5, [3, 3, 3, 3, 3], false),
         ])
-    func `the voters change only when a quorum has the list`(
+    func `the voters change only when a quorum has the new member list`(
         pods: String, voters: Int, lists: [Int], changes: Bool
     ) throws {
         let survey = try Self.survey(pods, voters: voters, lists: lists)
@@ -150,13 +150,13 @@ struct PodSurveyTests {
             ("sssx", nil, false), ("xxx-", 3, true), ("xxxx", 5, false), ("ssss", 3, false),
             ("----", 0, false),
         ] as [(String, Int?, Bool)])
-    func `a takeover needs to know the size`(pods: String, stated: Int?, isAllowed: Bool) throws {
+    func `a takeover needs a matching size`(pods: String, stated: Int?, isAllowed: Bool) throws {
         let (survey, list) = (try Self.survey(pods), try Self.list(3))
         let reaches = survey.ids.map { survey[$0].reach }
         #expect(((try? list.checkTakeover(of: reaches, statedCount: stated)) != nil) == isAllowed)
     }
 
-    @Test func `TLS between members needs its three rounds`() throws {
+    @Test func `enabling or disabling quorum TLS takes three steps, with none skipped`() throws {
         let rounds = try [
             "", "portUnification=true", "portUnification=true\nsslQuorum=true", "sslQuorum=true",
         ].map { try MemberLinks(ContainerVariables(["AVIARY_CONFIG": $0])) }
@@ -168,7 +168,7 @@ struct PodSurveyTests {
         #expect(rounds[1].steps(from: rounds[3]) != nil)
     }
 
-    @Test func `a secret for other users is left to the next pod`() {
+    @Test func `passwords that do not match the pod's users are not loaded`() {
         func passwords(own: String, all: String) -> [String: String]? {
             MemberPasswords(
                 ContainerVariables([

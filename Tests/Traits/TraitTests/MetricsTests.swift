@@ -5,7 +5,7 @@ import Testing
 
 /// Each in a process of its own, because the factory of metrics is the process's.
 struct MetricsTests {
-    @Test func `each request is timed, by its operation and by what went wrong`() async {
+    @Test func `each request is timed and labelled with its operation and error type`() async {
         await #expect(processExitsWith: .success) {
             let metrics = TestMetrics()
             MetricsSystem.bootstrap(metrics)

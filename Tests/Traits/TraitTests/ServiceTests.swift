@@ -4,7 +4,7 @@ import ServiceLifecycle
 import Testing
 
 struct ServiceTests {
-    @Test func `a graceful shutdown closes the session after those who use it`() async throws {
+    @Test func `a graceful shutdown closes the session after dependent services`() async throws {
         try await withTestServer { server in
             let zk = try ZooKeeper(server.connectString)
             // The last in the list is the first to be told to end.
@@ -28,7 +28,7 @@ struct ServiceTests {
         }
     }
 
-    @Test func `a session that expires ends its group with the reason`() async throws {
+    @Test func `an expired session fails its service group with sessionExpired`() async throws {
         try await withTestServer { server in
             let proxy = try await Proxy.start(to: server.connectString)
             let zk = try ZooKeeper(proxy.address)

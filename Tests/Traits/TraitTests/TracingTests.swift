@@ -5,7 +5,7 @@ import Tracing
 
 /// In a process of its own, because the tracer is the process's.
 struct TracingTests {
-    @Test func `each request is a span below its caller's`() async {
+    @Test func `each request creates a child span of the caller's span`() async {
         await #expect(processExitsWith: .success) {
             let tracer = InMemoryTracer()
             InstrumentationSystem.bootstrap(tracer)
