@@ -33,7 +33,7 @@ struct BrokerTests {
     }
 
     @Test(arguments: [SIGKILL, SIGSTOP])
-    func `what was published is still there when one broker has ended and another failed`(
+    func `published messages survive the shutdown of one broker and the failure of another`(
         signal: Int32
     ) async throws {
         try await withBrokers { domain, brokers in
@@ -53,7 +53,7 @@ struct BrokerTests {
         }
     }
 
-    @Test func `nobody takes over a topic while that is prohibited, and all end when told to`()
+    @Test func `a topic has no failover while migration is off, and a shutdown stops all brokers`()
         async throws
     {
         try await withBrokers { domain, brokers in

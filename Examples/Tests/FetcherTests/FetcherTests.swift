@@ -9,7 +9,7 @@ import Testing
 @Suite(.timeLimit(.minutes(1)))
 struct FetcherTests {
     /// The fetching service of the ZooKeeper paper.
-    @Test func `servers share the limit, and pages are fetched whichever of them dies`()
+    @Test func `servers share the limit, and fetching continues after the master dies`()
         async throws
     {
         try await withServer { server, zk in

@@ -39,7 +39,7 @@ extension Cluster {
 
 @Suite(.timeLimit(.minutes(1)))
 struct HelixTests {
-    @Test func `a new cluster has the nodes of Helix`() async throws {
+    @Test func `a new cluster has Helix's znode layout`() async throws {
         try await withCluster { _, cluster in
             let expected = [
                 "": [
@@ -69,7 +69,7 @@ struct HelixTests {
         }
     }
 
-    @Test func `a participant's new session begins with what it had`() async throws {
+    @Test func `a participant's new session carries its replicas over as offline`() async throws {
         try await withCluster { server, cluster in
             let name = instances[0]
             let states = cluster.currentStates(of: name)
@@ -189,7 +189,7 @@ struct HelixTests {
         #expect(steps(["a": "LEADER", "b": "STANDBY", "c": "OFFLINE"]) == ["c": "DROPPED"])
     }
 
-    @Test func `when leaders are killed others lead, until the first are back`() async throws {
+    @Test func `killed leaders fail over, and a restarted participant leads again`() async throws {
         try await withCluster { server, cluster in
             var processes: [String: pid_t] = [:]
             defer { for process in processes.values { kill(process, SIGKILL) } }
@@ -226,8 +226,7 @@ struct HelixTests {
         }
     }
 
-    @Test func `the second of a name waits for the first to be gone, and then fails`() async throws
-    {
+    @Test func `a participant whose name is taken waits, then fails with nameTaken`() async throws {
         try await withCluster { server, cluster in
             let live = cluster.liveInstances / instances[0]
             try await cluster.zk.create(live, mode: .ephemeral)

@@ -10,7 +10,7 @@ import Testing
 /// The distributed indexer of the ZooKeeper paper.
 @Suite(.timeLimit(.minutes(1)))
 struct IndexerTests {
-    @Test func `all texts are found, also when a server that has some of them dies`() async throws {
+    @Test func `a search finds all documents, even after a server dies`() async throws {
         let folder = FileManager.default.temporaryDirectory.appending(path: "texts-\(UUID())")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { #expect(throws: Never.self) { try FileManager.default.removeItem(at: folder) } }
@@ -39,7 +39,7 @@ struct IndexerTests {
         }
     }
 
-    @Test func `shards stay where they are if they can, and loads are even`() {
+    @Test func `rebalancing evens the load and keeps shards in place where possible`() {
         let shards = 0..<12
         let two = Assignment().moved(to: ["a", "b"], shards: shards)
         #expect(two.shards(of: "a") == Array(shards) && two.shards(of: "b") == Array(shards))

@@ -78,7 +78,7 @@ struct FirewallTests {
         }
     }
 
-    @Test func `a floating IP does not bypass the rules, and neither does damage`() async throws {
+    @Test func `neither a floating IP nor a corrupt firewall bypasses the rules`() async throws {
         try await Lab.withLab { lab in
             try await lab.api.create(
                 NeutronFloatingIP(id: "f", address: "203.0.113.5", port: "10.0.0.3"))

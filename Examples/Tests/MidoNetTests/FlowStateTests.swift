@@ -10,7 +10,7 @@ import Testing
 @Suite(.timeLimit(.minutes(1)))
 struct FlowStateTests {
     @Test
-    func `a connection is known to the other host before its first packet, and found by its ports`()
+    func `flow state reaches the peer before the first packet, and is saved under both ports`()
         async throws
     {
         try await Lab.withLab { lab in
@@ -48,7 +48,7 @@ struct FlowStateTests {
         }
     }
 
-    @Test func `packets of known connections go on without the ensemble`() async throws {
+    @Test func `established connections forward packets while ZooKeeper is down`() async throws {
         // Such a server refuses what is to expire, as those do that are not told to allow it.
         try await Lab.withLab(settings: ["extendedTypesEnabled": "false"]) { lab in
             try await lab.withAgent("host-1", ports: ["10.0.0.2"]) { one in
@@ -77,7 +77,7 @@ struct FlowStateTests {
         }
     }
 
-    @Test func `a connection goes on where its port has moved to`() async throws {
+    @Test func `a connection survives when its port moves to another host`() async throws {
         try await Lab.withLab { lab in
             let packet = request("10.0.0.2", "10.0.0.3")
             try await lab.withAgent("host-1", ports: ["10.0.0.2"]) { client in

@@ -129,7 +129,7 @@ struct FlowStoreTests {
     }
 
     @Test(.needsRedis)
-    func `a store that hangs keeps no port down, and is reported`() async throws {
+    func `a hung store is reported and does not block ports from coming up`() async throws {
         try await redis.run { server in
             server.pause()
             try await Lab.withLab { lab in
@@ -162,7 +162,7 @@ struct FlowStoreTests {
         }
     }
 
-    @Test func `ZooKeeper takes only a limited number of connections`() async throws {
+    @Test func `the ZooKeeper store refuses connections beyond its node limit`() async throws {
         try await Lab.withLab { lab in
             let store = ZooKeeperFlowStore(lab.zk, root: Lab.root, maximumNodes: 2000)
             try await store.connect()
@@ -198,7 +198,7 @@ struct FlowStoreTests {
         }
     }
 
-    @Test func `a URL has defaults, and nothing in it is ignored`() {
+    @Test func `a Redis URL gets defaults, and invalid or unsupported parts are refused`() {
         #expect(RedisURL(argument: "redis://cache")?.description == "redis://cache:6379/0")
         #expect(RedisURL(argument: "valkey://[::1]:7/2")?.description == "redis://[::1]:7/2")
         for text in [

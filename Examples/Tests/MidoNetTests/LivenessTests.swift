@@ -11,7 +11,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(1)))
 struct LivenessTests {
-    @Test func `who looks at a host sees its agent come and go`() async throws {
+    @Test func `a host's watcher sees its agent start and stop`() async throws {
         try await Lab.withLab { lab in
             let look = OwnedState(lab.zk, at: Lab.states, namespace: "host-1")
             var seen = look.updates(.alive, of: "Host", "host-1").makeAsyncIterator()
@@ -25,7 +25,7 @@ struct LivenessTests {
         }
     }
 
-    @Test func `an interface that goes down and up is told once each`() async throws {
+    @Test func `each change of an interface's state is published exactly once`() async throws {
         try await Lab.withLab { lab in
             try await lab.withAgent("host-1", ports: ["10.0.0.2"]) { agent in
                 let path = Lab.states / "host-1/Port/10.0.0.2/active"
@@ -48,7 +48,7 @@ struct LivenessTests {
         }
     }
 
-    @Test func `a host whose containers were given up takes others`() async throws {
+    @Test func `a host offers to run containers again after that session expires`() async throws {
         try await Lab.withLab { lab in
             try await lab.withAgent("host-1") { _ in
                 let path = Lab.root.state(.container, of: "Host", "host-1", by: "host-1")
@@ -62,7 +62,7 @@ struct LivenessTests {
         }
     }
 
-    @Test func `an agent hears of the ports that its packets go to, not of a thousand others`()
+    @Test func `an agent is notified about the ports it sends to, not about a thousand others`()
         async throws
     {
         try await Lab.withLab { lab in
@@ -88,7 +88,7 @@ struct LivenessTests {
         }
     }
 
-    @Test func `a host has one agent, and another only after its end`() async throws {
+    @Test func `a second agent takes over a host only after the first has expired`() async throws {
         try await Lab.withLab { lab in
             var settings = Agent.Settings()
             settings.patience = .milliseconds(100)
@@ -118,7 +118,7 @@ struct LivenessTests {
 }
 
 extension LivenessTests {
-    @Test func `an agent goes on while each server is restarted, the leader too`() async throws {
+    @Test func `an agent keeps its session through a rolling restart`() async throws {
         try await TestingEnsemble.withEnsemble { ensemble in
             let agent = try Agent("host-1", servers: Servers(ensemble.connectString))
             try await withThrowingTaskGroup(of: Void.self) { group in
@@ -158,7 +158,7 @@ struct AgentProcessTests {
     }
 
     @Test
-    func `an agent that is killed is missed: its containers first, then all the rest at once`()
+    func `a killed agent's container node expires first, then the rest in one transaction`()
         async throws
     {
         try await Lab.withLab { lab in
@@ -198,7 +198,7 @@ struct AgentProcessTests {
         }
     }
 
-    @Test func `an agent that was paused for too long ends, and says why`() async throws {
+    @Test func `an agent paused beyond its session timeout exits with status 30`() async throws {
         try await Lab.withLab { lab in
             try await withProcess(lab, "--session-timeout", "1", "--grace", "60") { process in
                 func isAlive() async throws -> Bool {
@@ -213,7 +213,7 @@ struct AgentProcessTests {
         }
     }
 
-    @Test func `an agent without an ensemble ends when its time is over`() async throws {
+    @Test func `an agent that cannot reach the ensemble exits with status 29`() async throws {
         try await Lab.withLab { lab in
             try await withProcess(lab, "--session-timeout", "1") { process in
                 await lab.server.stop()

@@ -60,7 +60,7 @@ private let world = "192.0.2.1"
 
 @Suite(.serialized, .timeLimit(.minutes(3)))
 struct PacketPathTests {
-    @Test func `two tenants use the same subnet`() async throws {
+    @Test func `two tenants with the same subnet are isolated`() async throws {
         try await Lab.withLab { lab in
             try await lab.api.create(NeutronRouter(id: "red"))
             try await lab.api.create(NeutronNetwork(id: "red", subnet: Lab.subnet, router: "red"))

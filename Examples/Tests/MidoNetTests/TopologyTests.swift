@@ -20,7 +20,7 @@ struct TopologyTests {
     ]
 
     @Test(arguments: [[:], released])
-    func `topology, state and coordination lie side by side, and the cloud lives by them`(
+    func `the cloud starts from empty or existing data and creates the expected subtrees`(
         existing: [String: String]
     )
         async throws
@@ -63,7 +63,7 @@ struct TopologyTests {
         }
     }
 
-    @Test func `a network comes whole or not at all, also when the leader dies`() async throws {
+    @Test func `a network is created atomically, even when the leader dies`() async throws {
         try await TestingEnsemble.withEnsemble { ensemble in
             try await ZooKeeper.withSession(ensemble.connectString) { zk in
                 let store = zk.topology
@@ -101,7 +101,7 @@ struct TopologyTests {
         }
     }
 
-    @Test func `a change of an object ends the flows made from it, and no others`() async throws {
+    @Test func `updating an object invalidates only the flows that depend on it`() async throws {
         try await Lab.withLab { lab in
             let peer = try await lab.pretend("host-2", ports: ["10.0.0.3", "10.0.0.4"])
             try await lab.withAgent("host-1", ports: ["10.0.0.2"]) { agent in
@@ -138,7 +138,7 @@ struct TopologyTests {
         }
     }
 
-    @Test func `packets follow a port from host to host, and end with its binding`() async throws {
+    @Test func `packets follow a migrated port and are dropped once it is unbound`() async throws {
         try await Lab.withLab { lab in
             let one = try await lab.pretend("host-2", ports: ["10.0.0.3"])
             let other = try await lab.pretend("host-3", ports: [])
@@ -169,7 +169,7 @@ struct TopologyTests {
 
 @Suite(.timeLimit(.minutes(1)))
 struct NeutronTests {
-    @Test func `a floating address is stored with its rules, and goes with them`() async throws {
+    @Test func `a floating IP is created and deleted with its NAT rules`() async throws {
         try await Lab.withLab { lab in
             let floating = NeutronFloatingIP(
                 id: "f", address: "203.0.113.5", port: "10.0.0.2")
@@ -189,8 +189,7 @@ struct NeutronTests {
         }
     }
 
-    @Test func `an importer goes on where another has ended, and does nothing twice`() async throws
-    {
+    @Test func `an importer resumes after a failover without repeating a task`() async throws {
         try await TestingEnsemble.withEnsemble { ensemble in
             try await ZooKeeper.withSession(ensemble.connectString) { zk in
                 let store = zk.topology
@@ -249,7 +248,7 @@ struct NeutronTests {
         }
     }
 
-    @Test func `the queue of tasks has a limit`() async throws {
+    @Test func `a task is refused when the queue is full`() async throws {
         try await Lab.withLab { lab in
             let change = NeutronChange.delete(NeutronRouter.self, "x")
             try await lab.store.enqueue(change)

@@ -8,7 +8,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(1)))
 struct CostTests {
-    @Test func `a manager costs a write, and its session another`() async throws {
+    @Test func `starting a manager costs two writes, including its session`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 1) { sessions in
                 let zk = sessions[0]
@@ -28,7 +28,7 @@ struct CostTests {
         }
     }
 
-    @Test func `each change of the functions costs a write, and so do all statistics`()
+    @Test func `a function change or statistics update costs one write, and no change costs none`()
         async throws
     {
         try await TestingServer.withServer { server in
@@ -56,7 +56,7 @@ struct CostTests {
         }
     }
 
-    @Test func `packets cost two reads in ten seconds`() async throws {
+    @Test func `routing costs two reads per ten seconds and no writes`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 2) { sessions in
                 let host = Host(MACAddress(local: 1))

@@ -17,7 +17,7 @@ struct RegistrationTests {
 
     /// An empty value is none, as in openNetVM's own script; any other is one.
     @Test(arguments: [(nil, false), ("", false), ("0", true), ("no", true)])
-    func `a manager connects only if ONVM_DISTRIBUTED says something`(
+    func `a manager connects only if ONVM_DISTRIBUTED is not empty`(
         value: String?, connects: Bool
     ) async throws {
         let listener = try Listener()
@@ -78,7 +78,7 @@ struct RegistrationTests {
         }
     }
 
-    @Test func `a manager that ends leaves nothing`() async throws {
+    @Test func `a manager removes its nodes on SIGINT`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 1) { sessions in
                 let zk = sessions[0]
@@ -94,7 +94,7 @@ struct RegistrationTests {
         }
     }
 
-    @Test func `all of a killed manager goes in one transaction`() async throws {
+    @Test func `a killed manager's nodes are deleted in one transaction`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 1) { sessions in
                 let zk = sessions[0]
@@ -122,7 +122,7 @@ struct RegistrationTests {
         }
     }
 
-    @Test func `a manager that was away too long registers anew`() async throws {
+    @Test func `a cut-off manager registers again after its session expires`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 1) { sessions in
                 let zk = sessions[0]
@@ -153,7 +153,7 @@ struct RegistrationTests {
     }
 
     /// As it is for one that was paused.
-    @Test func `a manager that was paused too long registers anew`() async throws {
+    @Test func `a paused manager registers again after its session expires`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 1) { sessions in
                 let zk = sessions[0]
@@ -170,7 +170,7 @@ struct RegistrationTests {
         }
     }
 
-    @Test func `managers stay who they are while every server dies and comes back`() async throws {
+    @Test func `managers keep their sessions through a rolling restart`() async throws {
         try await TestingEnsemble.withEnsemble { ensemble in
             let servers = ensemble.connectString
             let load = Load(0.5)
@@ -199,7 +199,7 @@ struct RegistrationTests {
         }
     }
 
-    @Test func `what somebody deletes of a manager comes back`() async throws {
+    @Test func `a manager recreates its nodes when another client deletes them`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 1) { sessions in
                 let zk = sessions[0]

@@ -8,7 +8,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(1)))
 struct ScalingTests {
-    @Test func `of three busy managers one starts an instance in each period`() async throws {
+    @Test func `three overloaded managers start at most one instance per period`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 4) { sessions in
                 let load = Load(100)
@@ -49,7 +49,7 @@ struct ScalingTests {
         }
     }
 
-    @Test func `a full host asks the one with the most free cores`() async throws {
+    @Test func `a full host delegates scaling to the host with most free cores`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 4) { sessions in
                 let traffic = Traffic { _ in 100 }
@@ -82,7 +82,7 @@ struct ScalingTests {
         }
     }
 
-    @Test func `what a manager was asked for that is gone is done by another`() async throws {
+    @Test func `another manager takes over a departed manager's scaling requests`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 1) { sessions in
                 let queue = DistributedQueue(sessions[0], at: "/scale/0x123")

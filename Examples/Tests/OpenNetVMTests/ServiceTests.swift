@@ -8,7 +8,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(1)))
 struct ServiceTests {
-    @Test func `a service's node tells how many instances run where`() async throws {
+    @Test func `a service's nodes hold the instance count of each manager`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 3) { sessions in
                 let hosts = [1, 2].map { Host(MACAddress(local: $0)) }
@@ -41,7 +41,7 @@ struct ServiceTests {
         }
     }
 
-    @Test func `a function's node has its statistics, and a number that never comes again`()
+    @Test func `a function's node holds its statistics, and its sequence number is not reused`()
         async throws
     {
         try await TestingServer.withServer { server in

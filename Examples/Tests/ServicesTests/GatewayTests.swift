@@ -28,7 +28,7 @@ struct GatewayTests {
         ["--server", server.connectString, "--service", "solver", "--replica", "\(replica)"]
     }
 
-    @Test func `which replica is up, with which version, and whether any is, can be asked`()
+    @Test func `a service's liveness and each replica's status and version can be queried`()
         async throws
     {
         try await withSystem { server, system in
@@ -61,7 +61,7 @@ struct GatewayTests {
 
     /// With a replica that is killed, and with one that is paused and goes on too late.
     @Test(arguments: [false, true])
-    func `a successor goes on with a calculation where it stands, and no step is done twice`(
+    func `another replica resumes an interrupted calculation, and no step counts twice`(
         isPaused: Bool
     ) async throws {
         try await withSystem { server, system in
@@ -94,7 +94,7 @@ struct GatewayTests {
         }
     }
 
-    @Test func `the least busy replica of the service is asked; without one it waits or fails`()
+    @Test func `a request goes to the least busy replica, and waits or fails if there is none`()
         async throws
     {
         try await withSystem { _, system in
@@ -117,7 +117,7 @@ struct GatewayTests {
         }
     }
 
-    @Test func `a replica that has failed is asked again, although the group has not changed`()
+    @Test func `a failed request is retried even if the group has not changed`()
         async throws
     {
         try await withSystem { _, system in
@@ -181,7 +181,7 @@ struct GatewayTests {
         #expect(try await node.load()?.value.workers.map(\.steps).reduce(0, +) == 60)
     }
 
-    @Test func `a gateway answers each request, and refuses what it cannot do`() async throws {
+    @Test func `a gateway answers valid requests and refuses invalid ones`() async throws {
         try await withSystem { _, system in
             let name = "fast-fft-0000000000"
             let longest = String(repeating: "y", count: GatewaySystem.maximumNameLength)

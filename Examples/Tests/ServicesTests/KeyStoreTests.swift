@@ -6,7 +6,7 @@ import Testing
 @testable import KeyStore
 
 struct KeyStoreTests {
-    @Test func `only the owner writes, all read, and a revoked key is in no memory`() async throws {
+    @Test func `only the owner writes keys, and a revoked key leaves the cache`() async throws {
         try await TestingServer.withServer { server in
             try await ZooKeeper.withSession(server.connectString) { owner in
                 try await ZooKeeper.withSession(server.connectString) { reader in

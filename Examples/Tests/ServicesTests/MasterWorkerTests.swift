@@ -8,7 +8,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(1)))
 struct MasterWorkerTests {
-    @Test func `when the master is killed another goes on, and the workers find it`() async throws {
+    @Test func `workers continue under a new master when the old one is killed`() async throws {
         try await withServer { server, zk in
             let arguments = Array(repeating: ["--server", server.connectString], count: 3)
             try await Program.withPrograms("MasterWorker", arguments) { members in
@@ -46,8 +46,7 @@ struct MasterWorkerTests {
     }
 
     /// Each server is killed once, the one that leads too.
-    @Test func `they go on while one server after the other is killed and comes back`() async throws
-    {
+    @Test func `work continues while each server is killed and restarted in turn`() async throws {
         try await TestingEnsemble.withEnsemble { ensemble in
             let arguments = Array(repeating: ["--server", ensemble.connectString], count: 3)
             try await Program.withPrograms("MasterWorker", arguments) { _ in

@@ -31,7 +31,7 @@ struct MetadataServersTests {
         }
     }
 
-    @Test func `all answer and the leader writes; when it is killed another does`() async throws {
+    @Test func `all servers read, only the leader writes, and leaders fail over`() async throws {
         try await withServers { zk, line, programs in
             let servers = try await line.participants()
             let leader = servers[0]

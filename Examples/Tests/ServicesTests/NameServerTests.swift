@@ -14,7 +14,7 @@ struct NameServerTests {
     private static let dig = "/usr/bin/dig"
 
     @Test(.enabled(if: FileManager.default.isExecutableFile(atPath: dig), "dig is not installed"))
-    func `dig finds the hosts that run, and no others`() async throws {
+    func `dig resolves only running hosts`() async throws {
         try await withServer { server, zk in
             let port = Newest(0)
             try await first(
@@ -85,7 +85,7 @@ struct NameServerTests {
         }
     }
 
-    @Test func `what is no question is refused or left alone, wherever it ends`() {
+    @Test func `a truncated, malformed or non-query datagram is refused or ignored`() {
         let name = [3] + Array("www".utf8) + [4] + Array("test".utf8) + [0]
         let whole = datagram(name)
         #expect(code(whole) == .done)
@@ -105,7 +105,7 @@ struct NameServerTests {
         #expect(code(datagram(long + [1, 0x61, 0])) == .formatError)
     }
 
-    @Test func `no name leads out of the zone, and no datagram stops the server`() async throws {
+    @Test func `no name escapes the zone, and random datagrams cause no crash`() async throws {
         for label in ["..", "a/b", "", ".", "a\0", "ä"] {
             #expect(Zone.path(of: ["www", label]) == nil)
         }
@@ -120,7 +120,7 @@ struct NameServerTests {
         }
     }
 
-    @Test func `a reply has at most 512 bytes, and says when it is cut`() throws {
+    @Test func `a long reply is cut to 512 bytes and flagged as truncated`() throws {
         guard case .question(let question)? = DNSRequest(datagram([1, 0x61, 0])) else {
             Issue.record("it is a question")
             return

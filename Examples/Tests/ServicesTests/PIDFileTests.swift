@@ -6,7 +6,7 @@ import Programs
 import Testing
 
 struct PIDFileTests {
-    @Test func `a daemon that runs is not started again, until it has crashed`() async throws {
+    @Test func `a second daemon is refused until the first has crashed`() async throws {
         try await withServer { server, zk in
             let file = Lock(zk, at: "/run/reports.pid")
             let arguments = ["--server", server.connectString]
@@ -28,7 +28,7 @@ struct PIDFileTests {
             }
         }
     }
-    @Test func `who is told to end does so, also when there is no server any more`() async throws {
+    @Test func `a daemon exits on SIGINT even when the server is down`() async throws {
         try await withServer { server, zk in
             let arguments = ["--server", server.connectString]
             try await Program.withPrograms("PIDFile", [arguments]) { daemons in

@@ -2,7 +2,7 @@ import AviaryClient
 import Shared
 import Testing
 
-@Test func `without --server a program starts its own`() async throws {
+@Test func `without --server a program starts its own server`() async throws {
     let names = try await ClientOptions.parse([]).withServers { servers in
         try await servers.withSession { try await $0.getChildren("/") }
     }

@@ -18,7 +18,7 @@ struct ContainerPlacementTests {
         ) { excluded in hosts.first { !excluded.contains($0) } }
     }
 
-    @Test func `a host on which it does not run in time is left out for a while`() {
+    @Test func `a host that does not start the container in time is temporarily excluded`() {
         var placement = ContainerPlacement(limits: .init())
         #expect(placement.look(sight(["a", "b"]), at: at(0)) == "a")
         #expect(placement.look(sight(["a", "b"], host: "a"), at: at(0)) == "a")
@@ -31,7 +31,7 @@ struct ContainerPlacementTests {
         #expect(placement.look(sight(["a"]), at: at(40)) == "a")
     }
 
-    @Test func `without a host it is tried ten times more, and then when something changes`() {
+    @Test func `placement without a host is retried ten times, then when a host appears`() {
         var placement = ContainerPlacement(limits: .init())
         var times: [Int] = []
         var time = start
@@ -43,14 +43,14 @@ struct ContainerPlacementTests {
         #expect(placement.look(sight(["a"]), at: at(1000)) == "a")
     }
 
-    @Test func `when its host is gone it has another at once`() {
+    @Test func `a container is reassigned immediately when its host disappears`() {
         var placement = ContainerPlacement(limits: .init())
         #expect(placement.look(sight(["a", "b"], host: "a", isRunning: true), at: at(0)) == "a")
         #expect(placement.state == .up("a") && placement.next == nil)
         #expect(placement.look(sight(["b"], host: "a", isRunning: true), at: at(1)) == "b")
     }
 
-    @Test func `where somebody else has put it, it stays`() {
+    @Test func `a container that was assigned externally stays on that host`() {
         var placement = ContainerPlacement(limits: .init())
         #expect(placement.look(sight(["a", "b"], host: "b", isRunning: true), at: at(0)) == "b")
         #expect(placement.look(sight(["a", "b"], host: "a"), at: at(50)) == "a")

@@ -72,7 +72,7 @@ struct ContainerSchedulerTests {
         return found
     }
 
-    @Test func `containers run where there is room for them, and where they may`() async throws {
+    @Test func `containers are placed by host capacity and placement constraints`() async throws {
         let capacities = [
             ContainerCapacity(), ContainerCapacity(weight: 0), ContainerCapacity(quota: 0),
             ContainerCapacity(quota: 2), ContainerCapacity(),
@@ -103,7 +103,7 @@ struct ContainerSchedulerTests {
         }
     }
 
-    @Test func `a new scheduler moves nothing but what has lost its host`() async throws {
+    @Test func `a new scheduler moves only containers that have lost their host`() async throws {
         let capacities = [ContainerCapacity(), ContainerCapacity(), ContainerCapacity()]
         try await withHosts(capacities, container: run) { server, hosts, nodes in
             let zk = nodes[1]
@@ -135,7 +135,7 @@ struct ContainerSchedulerTests {
         }
     }
 
-    @Test func `one that does not start is given to the next host`() async throws {
+    @Test func `a container that fails to start moves to the next host`() async throws {
         let limits = ContainerPlacement.Limits(
             start: .milliseconds(300), exclusion: .seconds(3), pause: .milliseconds(500))
         try await withHosts(

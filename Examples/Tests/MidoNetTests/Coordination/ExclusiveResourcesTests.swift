@@ -128,7 +128,7 @@ struct ExclusiveResourcesTests {
         }
     }
 
-    @Test func `nothing has two owners, whoever is cut off and whichever server fails`()
+    @Test func `no resource has two owners while hosts are cut off and servers fail`()
         async throws
     {
         try await TestingEnsemble.withEnsemble { ensemble in

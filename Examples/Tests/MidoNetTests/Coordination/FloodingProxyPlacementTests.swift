@@ -49,7 +49,7 @@ struct FloodingProxyPlacementTests {
         where fits(value.values.first) { return }
     }
 
-    @Test func `a host that fails is replaced, and one that may not be chosen never is`()
+    @Test func `a failed flooding proxy is replaced, but never by a host of weight 0`()
         async throws
     {
         let hosts = [host(0, weight: 1000), host(1), host(2, weight: 0)]
@@ -71,7 +71,7 @@ struct FloodingProxyPlacementTests {
         }
     }
 
-    @Test func `who takes over the choice keeps it`() async throws {
+    @Test func `a new leader keeps the current flooding proxy`() async throws {
         try await withZone([host(0), host(1), host(2)]) { server, sessions, nodes in
             let reader = sessions[2]
             try await wait(reader) { $0 != nil }

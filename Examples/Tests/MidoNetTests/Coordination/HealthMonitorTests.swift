@@ -43,7 +43,7 @@ struct HealthMonitorTests {
         try await zk.said(.status, of: "PoolMember", member)
     }
 
-    @Test func `a member that is ill is said to be, and nothing is said without a monitor`()
+    @Test func `an unhealthy member is marked inactive, even after the monitor fails over`()
         async throws
     {
         try await withMonitors { server, sessions, members in
@@ -79,7 +79,7 @@ struct HealthMonitorTests {
         }
     }
 
-    @Test func `each pool can have a host of its own`() async throws {
+    @Test func `with one monitor per pool, a pool's monitor fails over`() async throws {
         try await withMonitors(hasHostForEachPool: true) { server, sessions, members in
             for _ in 0..<2 {
                 try await eventually("both have one") {

@@ -62,7 +62,7 @@ struct PortLeaserTests {
         return taken
     }
 
-    @Test func `no two flows to one destination have the same port, on whichever hosts`()
+    @Test func `flows to one destination never share a port, even across hosts`()
         async throws
     {
         let flows = Flows()
@@ -76,7 +76,7 @@ struct PortLeaserTests {
         }
     }
 
-    @Test func `a range has as many blocks as it touches, and no port outside of it`()
+    @Test func `an unaligned range leases every block it overlaps, but no port outside it`()
         async throws
     {
         try await withLeasers(2, ports: 65...757) { _, hosts in
@@ -95,7 +95,7 @@ struct PortLeaserTests {
         }
     }
 
-    @Test func `the blocks of a host that fails are there for others`() async throws {
+    @Test func `a failed host's blocks become available to other hosts`() async throws {
         try await withLeasers(2, ports: 64...127) { server, hosts in
             _ = try await hosts[0].part.takePort(to: web)
             await #expect(throws: BlockLeases.NoneFree.self) {
@@ -111,7 +111,7 @@ struct PortLeaserTests {
         }
     }
 
-    @Test func `a block without flows is kept for a while, and then given back`() async throws {
+    @Test func `an idle block stays leased until the idle timeout`() async throws {
         try await withLeasers(1, ports: 64...127) { server, hosts in
             let (zk, leaser) = hosts[0]
             await leaser.giveBack(try await leaser.takePort(to: web), to: web)
@@ -129,7 +129,7 @@ struct PortLeaserTests {
         }
     }
 
-    @Test func `once in a period one host removes the addresses that nobody uses`() async throws {
+    @Test func `the recycler removes unused addresses and keeps leased ones`() async throws {
         try await withLeasers(1, ports: 64...127) { server, hosts in
             _ = try await hosts[0].part.takePort(to: web)
             let nat: Path = "/midonet/nat"

@@ -32,7 +32,7 @@ struct TopologyLockTests {
         try await zk.multi(multi)
     }
 
-    @Test func `many changes by three instances are done one after the other`() async throws {
+    @Test func `concurrent changes from three instances are serialized`() async throws {
         try await withLock { server, zk in
             try await Fleet.withParts(3, server.connectString) { zk, _, use in
                 try await use(TopologyLock(zk: zk, root: "/"))
@@ -54,7 +54,7 @@ struct TopologyLockTests {
         }
     }
 
-    @Test func `instances lock from when the node is there, and give up in time`() async throws {
+    @Test func `the lock applies only if its node exists, and waiting times out`() async throws {
         try await withLock { server, zk in
             let lock = TopologyLock(zk: zk, root: "/", timeout: .milliseconds(50))
             try await zk.delete(lock.path)
@@ -76,7 +76,7 @@ struct TopologyLockTests {
         }
     }
 
-    @Test func `who had the lock and was out of reach for too long commits nothing`() async throws {
+    @Test func `a lock holder that was cut off for too long cannot commit`() async throws {
         try await withLock { server, zk in
             let (begun, begin) = AsyncStream<Void>.makeStream()
             let (gone, go) = AsyncStream<Void>.makeStream()
@@ -107,7 +107,7 @@ struct TopologyLockTests {
         }
     }
 
-    @Test func `a lease of Curator's is waited for`() async throws {
+    @Test func `a Curator lease blocks the lock until it is released`() async throws {
         try await withLock { _, zk in
             var lock = TopologyLock(zk: zk, root: "/", timeout: .milliseconds(50))
             let lease = lock.path / "leases" / "_c_9b1deb4d-3b7d-4bad-9bdd-2b0d7b3dcb6d-lease-"

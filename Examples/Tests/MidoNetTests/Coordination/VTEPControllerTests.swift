@@ -25,7 +25,7 @@ private final class Work: Sendable {
 }
 
 struct VTEPControllerTests {
-    @Test func `each of nine switches has one of three nodes`() async throws {
+    @Test func `every VTEP gets an owner, and a new one when its owner leaves`() async throws {
         try await TestingServer.withServer { server in
             let work = Work()
             try await Fleet.withHosts(3, server.connectString) { zk, node in

@@ -57,7 +57,7 @@ struct ARPBrokerTests {
         }
     }
 
-    @Test func `an entry is written again when it is stale, and by one host`() async throws {
+    @Test func `an entry is rewritten only when stale, and one copy remains`() async throws {
         let neighbours = Neighbours()
         try await withBrokers(2, neighbours) { hosts in
             for host in hosts { try await host.part.heard("aa:bb", from: "10.0.0.1") }
@@ -80,7 +80,7 @@ struct ARPBrokerTests {
         Set(try await zk.getChildren(table))
     }
 
-    @Test func `what has expired is removed by the host that wrote it`() async throws {
+    @Test func `expired entries are removed, and an unanswered lookup gives up`() async throws {
         let neighbours = Neighbours()
         try await withBrokers(2, neighbours, period: .milliseconds(20)) { hosts in
             try await hosts[0].part.heard("aa:bb", from: "10.0.0.1")

@@ -56,7 +56,7 @@ struct BGPSpeakerTests {
         }
     }
 
-    @Test func `a status is written when it changes, or each time for those who ask for that`()
+    @Test func `an unchanged status is rewritten only if the speaker is set to repeat it`()
         async throws
     {
         try await withSpeaker { _, zk, daemon in
@@ -79,7 +79,7 @@ struct BGPSpeakerTests {
         }
     }
 
-    @Test func `neighbours are kept over a short break, and let go in a long one`() async throws {
+    @Test func `the daemon survives a short disconnect and stops in a long one`() async throws {
         try await withSpeaker(grace: .seconds(1)) { server, zk, daemon in
             try server.cutOff(zk.sessionID)
             try await eventually("it has connected again") {

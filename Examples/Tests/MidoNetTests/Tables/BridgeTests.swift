@@ -25,7 +25,7 @@ struct BridgeTests {
         try await Bridge.withBridge(zk, root: "/midonet", "b1", use)
     }
 
-    @Test func `where one host has seen an address, all send to it, and ask nobody`() async throws {
+    @Test func `a learned address reaches all hosts and works while disconnected`() async throws {
         try await withBridges(3) { server, hosts in
             let (first, second, third) = (hosts[0].part, hosts[1].part, hosts[2].part)
             #expect(try await first.forward(from: "aa", on: "port-1", to: "bb") == nil)
@@ -41,7 +41,7 @@ struct BridgeTests {
         }
     }
 
-    @Test func `two hosts that claim one address come to agree`() async throws {
+    @Test func `hosts that claim the same address converge on one entry`() async throws {
         try await withBridges(3) { server, hosts in
             for round in 0..<10 {
                 async let first = hosts[0].part.forward(from: "aa", on: "\(round)", to: "")
@@ -58,7 +58,7 @@ struct BridgeTests {
         }
     }
 
-    @Test func `who changes servers never goes back`() async throws {
+    @Test func `a reader that switches servers never sees an older value`() async throws {
         try await TestingEnsemble.withEnsemble { ensemble in
             try await Fleet.withParts(2, ensemble.connectString, open) { hosts in
                 let (writer, reader) = (hosts[0], hosts[1])
@@ -85,7 +85,7 @@ struct BridgeTests {
         }
     }
 
-    @Test func `what a host has learned goes with it, and the rest stays`() async throws {
+    @Test func `an expired session removes only that host's entries`() async throws {
         try await withBridges(3) { server, hosts in
             let (first, second, third) = (hosts[0].part, hosts[1].part, hosts[2].part)
             _ = try await first.forward(from: "aa", on: "1", to: "")

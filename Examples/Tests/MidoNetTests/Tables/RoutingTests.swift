@@ -17,7 +17,7 @@ struct RoutingTests {
             weight: weight, port: port)
     }
 
-    @Test func `a route is 68 digits, and comes back from them`() {
+    @Test func `a route round-trips through 68 hex digits, and malformed text is refused`() {
         let text = route(1).description
         #expect(text.hasPrefix("00000000000a00010018c0a8010100000064") && text.count == 68)
         #expect(Route(text) == route(1))
@@ -26,7 +26,7 @@ struct RoutingTests {
         }
     }
 
-    @Test func `what one host's neighbours announce, all hosts route by`() async throws {
+    @Test func `routes learned by one host are used by another`() async throws {
         try await TestingServer.withServer { server in
             try await Fleet.withParts(2, server.connectString) { zk, host, use in
                 try await RoutingTable.withTable(

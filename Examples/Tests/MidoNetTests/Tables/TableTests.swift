@@ -20,7 +20,7 @@ struct TableTests {
         }
     }
 
-    @Test func `a number near that of persistent entries is not believed`() async throws {
+    @Test func `a sequence number just below the persistent marker is ignored`() async throws {
         try await TestingServer.withServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 for name in ["", "/a,1,2147483646", "/b,2,2147483647", "/c,3,2146435071"] {
@@ -34,7 +34,7 @@ struct TableTests {
     }
 
     // The newest value is gone before the owner of the one before has heard of it.
-    @Test func `an older value may come to light again, until its owner hears of the newer`()
+    @Test func `an overwritten value can reappear until its owner sees the newer one`()
         async throws
     {
         try await withTables(3) { server, hosts in
@@ -55,7 +55,7 @@ struct TableTests {
         }
     }
 
-    @Test func `what is removed while the connection is broken goes after it`() async throws {
+    @Test func `a removal made while disconnected completes after reconnecting`() async throws {
         try await withTables(2) { server, hosts in
             let (own, reader) = (hosts[0], hosts[1].part)
             try await own.part.put("a", "1")
@@ -69,7 +69,7 @@ struct TableTests {
         }
     }
 
-    @Test func `who follows a table learns that the session is over`() async throws {
+    @Test func `session expiry fails a table's updates and marks it stale`() async throws {
         try await withTables(1) { server, hosts in
             var changes = hosts[0].part.updates.makeAsyncIterator()
             #expect(try await changes.next() == [])
