@@ -37,7 +37,8 @@ class ClickHouse:
         self.process = subprocess.Popen(
             [sys.executable, peers.FOLDER / "clickhouse.py", directory.name, str(server.port)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-            env=dict(os.environ, PYTHONPATH=str(harness.dependencies.CLICKHOUSE_ENGINE)))
+            env=dict(os.environ, PYTHONPATH=str(harness.dependencies.CLICKHOUSE_ENGINE),
+                     AWS_EC2_METADATA_DISABLED="true"))
         case.addCleanup(self.process.communicate, timeout=30)
         self.run("CREATE DATABASE d")
 
