@@ -37,13 +37,14 @@ let relaxed: [SwiftSetting] = [
 ]
 
 /// Without the second flag, the module would be parsed twice.
-let withoutOptimization = SwiftSetting.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])
+let withoutOptimization = SwiftSetting.unsafeFlags(
+    ["-Onone", "-no-emit-module-separately-wmo"], .when(configuration: .release))
 
 /// The release of `aviary` needs no Swift where it runs, and starts in half the time: the loader has
 /// no libraries of Swift to find and to bind. Nobody loads what could look for its symbols, so that
 /// the linker may leave out what is not used. The last two are what FoundationEssentials stands on;
 /// lld, since gold warns of a function of FoundationEssentials that nothing here calls. The modules that
-/// Scripts/build does not optimize link SwiftOnoneSupport, which defines some of the same specializations of
+/// are not optimized link SwiftOnoneSupport, which defines some of the same specializations of
 /// `Array` as AviaryWire.
 let standsAlone: [LinkerSetting] = [
     .unsafeFlags(
@@ -280,6 +281,9 @@ let package = Package(
             name: "TestSupport", dependencies: ["AviaryServer", "AviaryClient"],
             path: "Tests/Support/TestSupport", swiftSettings: relaxed),
         .testTarget(
+            name: "AllocationTests", dependencies: ["CAllocationCounter", nioCore],
+            swiftSettings: relaxed),
+        .testTarget(
             name: "AviaryWireTests", dependencies: ["AviaryWire", nioCore],
             swiftSettings: relaxed),
         .testTarget(
@@ -302,7 +306,7 @@ let package = Package(
         .testTarget(
             name: "AviaryCoreTests",
             dependencies: [
-                "AviaryCore", "Zab", "AviaryWire", "CAllocationCounter", "CGlibc",
+                "AviaryCore", "Zab", "AviaryWire", "CGlibc",
                 nioCore,
             ], swiftSettings: relaxed),
         .testTarget(
@@ -314,7 +318,7 @@ let package = Package(
             name: "AviaryServerTests",
             dependencies: [
                 "AviaryServer", "AviaryTLS", "AviaryStorage", "AviaryCore", "Zab", "AviaryWire",
-                "AviaryDigests", "AviarySockets", "CAllocationCounter", nioCore,
+                "AviaryDigests", "AviarySockets", nioCore,
                 nioEmbedded,
                 nioPosix, logging,
             ], swiftSettings: relaxed),
@@ -322,7 +326,7 @@ let package = Package(
             name: "AviaryClientTests",
             dependencies: [
                 "AviaryClient", "AviaryServer", "AviarySimulation", "AviaryCore", "AviaryWire",
-                "CAllocationCounter", nioCore, nioPosix, logging,
+                nioCore, nioPosix, logging,
             ], swiftSettings: relaxed),
         .testTarget(
             name: "AviaryConfigurationTests", dependencies: ["AviaryConfiguration"],
@@ -363,10 +367,18 @@ for target in package.targets where testable.contains(target.name) {
 // Optimizing a test takes longer than running it. Tests that count allocations need it, though.
 for target in package.targets where target.isTest {
     target.dependencies.append("TestSupport")
-    let countsAllocations = target.dependencies.contains {
-        if case .byNameItem("CAllocationCounter", _) = $0 { true } else { false }
+    if target.name != "AllocationTests" || sanitizer != nil {
+        target.swiftSettings?.append(withoutOptimization)
     }
-    if !countsAllocations || sanitizer != nil { target.swiftSettings?.append(withoutOptimization) }
+}
+
+// These are not on the path of reads and writes, and without optimization they compile in a third of the time.
+let unoptimized = [
+    "AviaryCommandLine", "AviaryConfiguration", "AviaryDoctor", "AviaryShell", "aviary",
+    "RecipePeer",
+]
+for target in package.targets where unoptimized.contains(target.name) {
+    target.swiftSettings?.append(withoutOptimization)
 }
 
 // SwiftPM recompiles a target only when a direct dependency changes. A test that uses a type from further down would

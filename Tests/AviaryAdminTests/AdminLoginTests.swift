@@ -7,7 +7,8 @@ import Testing
 @testable import AviaryAdmin
 @testable import AviaryServer
 
-@Suite struct AdminLoginTests {
+@Suite(.sessions)
+struct AdminLoginTests {
     private static let bob = #"{"user": "bob", "password": "secret"}"#
 
     private static func request(

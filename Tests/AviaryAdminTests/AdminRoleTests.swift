@@ -10,6 +10,7 @@ import Testing
 @testable import AviaryServer
 
 /// Every row of the table, for every kind of visitor.
+@Suite(.sessions)
 struct AdminRoleTests {
     private enum Caller: CaseIterable {
         case anonymous, wrongPassword, user, unlockedUser, superuser, unlockedSuperuser

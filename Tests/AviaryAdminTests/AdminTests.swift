@@ -9,7 +9,8 @@ import Testing
 @testable import AviaryConfiguration
 @testable import AviaryServer
 
-@Suite struct AdminTests {
+@Suite(.sessions)
+struct AdminTests {
     private static func request(
         _ uri: String, _ headers: HTTPHeaders = [:], method: HTTPMethod = .GET
     ) -> AdminRequest {

@@ -9,7 +9,8 @@ import Testing
 @testable import AviaryAdmin
 @testable import AviaryServer
 
-@Suite struct EventSubscribersTests {
+@Suite(.sessions)
+struct EventSubscribersTests {
     /// What a browser was sent since the last time.
     private func events(_ channel: EmbeddedChannel) throws -> String {
         var text = ""

@@ -1,7 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import AviaryAdmin
 
+@Suite(.sessions)
 struct JSONTests {
     private let value = JSON.object([
         ("a", .array([.number(1), .object([("b", .string("x\n"))])])), ("c", .array([])),

@@ -1,9 +1,11 @@
 import AviaryClient
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 /// The session's machine: what comes in, what goes out.
+@Suite(.unit)
 struct ClientSessionTests {
     @Test func `the first handshake asks for a new session`() throws {
         var bench = try SessionBench()

@@ -1,9 +1,11 @@
 import AviaryClient
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 /// What a session does about watches.
+@Suite(.sessions)
 struct SessionWatchTests {
     @Test func `a watch becomes active on its reply, not on its request`() throws {
         var bench = try SessionBench()
@@ -168,6 +170,7 @@ extension SessionBench {
 }
 
 /// Connect strings and the chroot's arithmetic.
+@Suite(.sessions)
 struct ConnectStringTests {
     @Test(arguments: [
         ("a", ["a:2181"]), ("a:1,b:2", ["a:1", "b:2"]), (" a:1 , b ", ["a:1", "b:2181"]),

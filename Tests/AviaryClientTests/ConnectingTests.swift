@@ -6,6 +6,7 @@ import Testing
 @testable import AviaryClient
 
 /// The search for a server, and its end.
+@Suite(.sessions)
 struct ConnectingTests {
     @Test func `a host name's addresses are tried in rotation`() throws {
         var bench = try SessionBench("many,one") { $0.configuration.shufflesServers = true }

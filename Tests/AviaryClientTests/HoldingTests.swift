@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// What locks and the like stand on, against Aviary or the servers of AVIARY_CLIENT_SERVERS.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct HoldingTests {
     @Test func `a confirmation's timestamp lies between the call and its return`() async throws {
         try await withTestServer { server in
@@ -78,7 +78,7 @@ struct HoldingTests {
 }
 
 /// Creates whose reply is lost, and deletes that must not be.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct ProtectedTests {
     /// A session whose replies are lost until its connection is cut.
     private struct Deafened {

@@ -5,7 +5,7 @@ import Testing
 /// Tasks of one actor hear things in the order in which the session tells them. That holds because
 /// nothing between a continuation and the task that waits on it leaves the task's actor: what hops
 /// off and back can be overtaken.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct IsolationTests {
     @Test func `on the main actor, events come in order and before the reply`() async throws {
         try await expectOrder(MainWitness())

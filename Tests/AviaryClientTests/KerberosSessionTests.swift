@@ -1,12 +1,14 @@
 import AviaryKerberos
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryClient
 
 /// Logins that succeed are tested against a real KDC, in Tests/Live.
-@Suite struct KerberosSessionTests {
+@Suite(.unit)
+struct KerberosSessionTests {
     @Test func `without a ticket for one server the session tries the next`() throws {
         var bench = try SessionBench("A.example:1,b:2") {
             $0.configuration.kerberos = .ticketCache()

@@ -1,8 +1,9 @@
 import AviaryClient
+import TestSupport
 import Testing
 
 /// Every operation, against Aviary or the servers of AVIARY_CLIENT_SERVERS.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct OperationTests {
     @Test func `a node is created, read, written and deleted`() async throws {
         try await withTestServer { server in
@@ -208,7 +209,7 @@ struct OperationTests {
     }
 }
 
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct MultiTests {
     @Test func `a multi applies all its operations and returns typed results`() async throws {
         try await withTestServer { server in

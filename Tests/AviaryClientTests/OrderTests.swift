@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// The order of requests, and what becomes of those whose reply is lost.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct OrderTests {
     @Test func `requests execute in submission order`() async throws {
         try await withTestServer { server in

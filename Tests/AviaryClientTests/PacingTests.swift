@@ -1,9 +1,11 @@
 import AviaryClient
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 /// A session's own traffic, and the confirmation of its locks. The session timeout is 9 s.
+@Suite(.unit)
 struct PacingTests {
     private static let read = Operation.getData("/a", watch: false)
     private static let upload = Request.setData("/a", [UInt8](repeating: 0, count: 800_000))

@@ -1,6 +1,8 @@
 import AviaryClient
+import TestSupport
 import Testing
 
+@Suite(.sessions)
 struct RedactionTests {
     @Test func `printing credentials shows no secret`() {
         let values: [Any] = [

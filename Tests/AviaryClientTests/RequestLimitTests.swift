@@ -1,9 +1,11 @@
 import AviaryClient
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 /// How a session infers the servers' `jute.maxbuffer`.
+@Suite(.sessions)
 struct RequestLimitTests {
     @Test func `a request size is refused after it has broken five connections`() throws {
         var bench = try SessionBench()

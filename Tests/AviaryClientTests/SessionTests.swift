@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// Sessions over connections that break, against Aviary or the servers of AVIARY_CLIENT_SERVERS.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct SessionTests {
     @Test func `run connects, and returns when the session is closed or the task cancelled`()
         async throws
@@ -168,7 +168,7 @@ struct SessionTests {
 }
 
 /// What needs a server made for it.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct OwnServerTests {
     @Test func `a session survives a restart of its server`() async throws {
         let directory = try TemporaryDirectory()

@@ -1,9 +1,11 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import AviaryClient
 
 /// Sessions against faults of network, clocks and server that follow from a seed.
+@Suite(.long)
 struct SimulationTests {
     /// More with `AVIARY_CLIENT_SEEDS`; a seed that fails is printed, and fails again.
     private static var seeds: ClosedRange<UInt64> {

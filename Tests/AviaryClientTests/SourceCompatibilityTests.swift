@@ -1,6 +1,8 @@
 import AviaryClient
+import TestSupport
 import Testing
 
+@Suite(.sessions)
 struct SourceCompatibilityTests {
     @Test func `a method reference resolves to the overload for bytes`() async throws {
         try await withTestServer { server in

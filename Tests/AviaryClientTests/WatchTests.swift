@@ -2,7 +2,7 @@ import AviaryClient
 import TestSupport
 import Testing
 
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct WatchTests {
     @Test func `a one-shot watch gives one event and ends`() async throws {
         try await withTestServer { server in

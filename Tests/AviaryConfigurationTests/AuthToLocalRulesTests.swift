@@ -4,7 +4,8 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite struct AuthToLocalRulesTests {
+@Suite(.unit)
+struct AuthToLocalRulesTests {
     /// The first row has the principals, and the first column the rules.
     private static func apachesAnswers() throws -> [[String]] {
         try String(contentsOf: fixture("security/auth-to-local.tsv"), encoding: .utf8)

@@ -1,9 +1,11 @@
+import TestSupport
 import Testing
 
 @testable import AviaryConfiguration
 @testable import AviarySystem
 
-@Suite struct JVMFlagsTests {
+@Suite(.unit)
+struct JVMFlagsTests {
     /// `FLAG` stands for a flag that protects the server.
     private func parse(
         _ script: String, named name: String = "java.env"

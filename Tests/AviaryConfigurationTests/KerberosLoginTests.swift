@@ -1,7 +1,9 @@
 import AviaryConfiguration
+import TestSupport
 import Testing
 
-@Suite struct KerberosLoginTests {
+@Suite(.unit)
+struct KerberosLoginTests {
     private func login(_ options: String) throws(ConfigurationError) -> KerberosLogin? {
         try KerberosLogin(
             section: "Server", jaas: "Server { \(KerberosLogin.module) required \(options); };",

@@ -15,7 +15,8 @@ func refusalOfMember(
     return error.description
 }
 
-@Suite struct `Standalone or a member` {
+@Suite(.unit)
+struct `Standalone or a member` {
     @Test(
         arguments: [
             ([], nil), (["server.1=a:1:2"], nil),
@@ -101,7 +102,8 @@ func refusalOfMember(
     }
 }
 
-@Suite struct `The number of a member` {
+@Suite(.unit)
+struct `The number of a member` {
     @Test(arguments: ["2", "2\n", " 2 \r\n", "2\nanything", "002"])
     func `the server id is read from the first line of myid`(text: String) throws {
         let (configuration, warnings) = try parseMember(threeMembers, files: ["/data/myid": text])
@@ -177,7 +179,8 @@ func refusalOfMember(
     }
 }
 
-@Suite struct `Where a member's clients connect` {
+@Suite(.unit)
+struct `Where a member's clients connect` {
     /// The lines of threeMembers members, the first with `client` behind it.
     private func lines(_ client: String, _ others: [String]) -> [String] {
         ["initLimit=10", "syncLimit=5", "server.1=a:1:2\(client)"] + threeMembers.suffix(2) + others
@@ -229,7 +232,8 @@ func refusalOfMember(
     }
 }
 
-@Suite struct `A dynamic file` {
+@Suite(.unit)
+struct `A dynamic file` {
     private static let lines = memberLimits + ["dynamicConfigFile=/etc/zoo.cfg.dynamic.10000000a"]
     private static let members = "# members\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2;9"
 

@@ -1,10 +1,12 @@
+import TestSupport
 import Testing
 
 @testable import AviaryConfiguration
 @testable import AviarySystem
 
 /// What ZooKeeper 3.10 adds to `zoo.cfg`.
-@Suite struct NextReleaseSettingsTests {
+@Suite(.unit)
+struct NextReleaseSettingsTests {
     /// Member 1, with these client addresses in its line.
     private func member(
         _ clients: String, _ lines: String..., dynamicFile: String = "zoo.cfg.dynamic"

@@ -6,7 +6,8 @@ import Zab
 @testable import AviaryConfiguration
 @testable import AviaryServer
 
-@Suite struct `The keys of an ensemble` {
+@Suite(.unit)
+struct `The keys of an ensemble` {
     @Test func `quorum keys set their configuration fields`() throws {
         let configuration = try parseMember(
             threeMembers + [
@@ -155,7 +156,8 @@ import Zab
     }
 }
 
-@Suite struct `What a member is told` {
+@Suite(.unit)
+struct `What a member is told` {
     @Test func `quorumSettings reflects the parsed configuration`() throws {
         let configuration = try parseMember(
             threeMembers + [

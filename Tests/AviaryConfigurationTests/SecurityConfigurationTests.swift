@@ -1,8 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import AviaryConfiguration
 
-@Suite struct `Security in a zoo.cfg` {
+@Suite(.unit)
+struct `Security in a zoo.cfg` {
     @Test func `authentication keys set their configuration fields`() throws {
         let (configuration, warnings) = try parse(
             "DigestAuthenticationProvider.enabled=false",

@@ -4,7 +4,8 @@ import Testing
 
 @testable import AviaryConfiguration
 
-@Suite struct `Settings outside of a zoo.cfg` {
+@Suite(.unit)
+struct `Settings outside of a zoo.cfg` {
     private func parse(
         _ lines: String = "", environment: [String: String] = [:],
         options: [(option: String, key: String, value: String)] = []
@@ -125,7 +126,8 @@ import Testing
     }
 }
 
-@Suite struct `The manual's page about configuration` {
+@Suite(.unit)
+struct `The manual's page about configuration` {
     @Test func `the configuration page ends with the tables that the program prints`() throws {
         let page = try String(
             contentsOf: repository.appending(path: "docs/configuration.md"), encoding: .utf8)

@@ -1,9 +1,11 @@
 import AviaryCore
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import AviaryConfiguration
 
+@Suite(.unit)
 struct TenantKeyTests {
     @Test func `tenants are read with their limits`() throws {
         let (configuration, warnings) = try parse(

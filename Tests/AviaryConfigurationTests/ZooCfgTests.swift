@@ -1,4 +1,5 @@
 import AviaryDigests
+import TestSupport
 import Testing
 
 @testable import AviaryConfiguration
@@ -30,7 +31,8 @@ private func refusal(after lines: String...) throws -> String {
     try refusal(of: (["dataDir=/data", "clientPort=2181"] + lines).joined(separator: "\n"))
 }
 
-@Suite struct `The values of a zoo.cfg` {
+@Suite(.unit)
+struct `The values of a zoo.cfg` {
     @Test func `every listed key's example parses without a warning`() throws {
         let text = ZooCfg.keys.joined(separator: "\n")
         var reading = ZooCfgReading(file: "zoo.cfg")
@@ -196,7 +198,8 @@ private func refusal(after lines: String...) throws -> String {
     }
 }
 
-@Suite struct `Warnings about a zoo.cfg` {
+@Suite(.unit)
+struct `Warnings about a zoo.cfg` {
     @Test func `an unknown key is warned about by name`() throws {
         #expect(
             try parse("tickTim=5").warnings
@@ -274,7 +277,8 @@ private func refusal(after lines: String...) throws -> String {
     }
 }
 
-@Suite struct `Refusals of a zoo.cfg` {
+@Suite(.unit)
+struct `Refusals of a zoo.cfg` {
     @Test(arguments: [
         "tickTime=3s", "tickTime=3 000", "tickTime=3_000", "maxCnxns=1e3", "snapCount=ten",
         "jute.maxbuffer=0x", "jute.maxbuffer=0x-1", "clientPort=99999999999999999999",
@@ -339,7 +343,8 @@ private func refusal(after lines: String...) throws -> String {
     }
 }
 
-@Suite struct `The syntax of a zoo.cfg` {
+@Suite(.unit)
+struct `The syntax of a zoo.cfg` {
     private typealias Entry = PropertiesText.Entry
 
     @Test(arguments: [

@@ -1,9 +1,11 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
-@Suite struct AuditTests {
+@Suite(.unit)
+struct AuditTests {
     private func harness() -> CoreHarness { CoreHarness({ $0.audits = true }) }
 
     private func entries(of harness: CoreHarness) -> [AuditEntry] {

@@ -1,5 +1,6 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
@@ -14,7 +15,8 @@ private struct NameExchange: SASLExchange {
     }
 }
 
-@Suite struct AuthenticationTests {
+@Suite(.unit)
+struct AuthenticationTests {
     private func harness(
         _ sasl: (inout SASLPolicy) -> Void = { _ in },
         settings: (inout ServerSettings) -> Void = { _ in }

@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// Clients that are behind with their replies and events.
+@Suite(.unit)
 struct BacklogTests {
     private let harness = CoreHarness {
         ($0.maximumBufferBytes, $0.maximumReplyBatchBytes) = (400_000, 20_000)

@@ -1,8 +1,10 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
+@Suite(.unit)
 struct CRC32Tests {
     /// As RFC 1952 has it: bit by bit.
     private static func reference(_ bytes: some Sequence<UInt8>) -> UInt32 {

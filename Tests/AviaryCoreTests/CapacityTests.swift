@@ -1,10 +1,12 @@
 import AviaryWire
 import CGlibc
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// Memory that comes back when a crowd has gone.
+@Suite(.unit)
 struct CapacityTests {
     /// In a process of its own, since what is allocated is counted for the whole process.
     @Test func `expiring 10,000 sessions leaves no memory behind`() async {

@@ -1,8 +1,10 @@
 import AviaryCore
 import AviaryWire
+import TestSupport
 import Testing
 
-@Suite struct CertificateNameTests {
+@Suite(.unit)
+struct CertificateNameTests {
     @Test(arguments: [
         ("CN=admin, O=orders", "CN=admin,O=orders"), ("cn = admin;o=orders", "CN=admin,O=orders"),
         ("CN=\"Doe, John\",S=Bavaria", "CN=Doe\\, John,ST=Bavaria"),

@@ -1,9 +1,11 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// Clients that have seen later transactions than the server has.
+@Suite(.unit)
 struct ClientsAheadTests {
     @Test func `a standalone server reports data loss if a client has seen a later zxid`() {
         let harness = CoreHarness()

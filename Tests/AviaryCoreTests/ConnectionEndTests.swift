@@ -1,11 +1,13 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// A server says why it refuses a client or cuts it off.
-@Suite struct ConnectionEndTests {
+@Suite(.unit)
+struct ConnectionEndTests {
     private func ends(_ harness: CoreHarness) -> [ConnectionEnd] {
         harness.notices.compactMap {
             if case .connectionEnded(let ended) = $0 { ended.end } else { nil }

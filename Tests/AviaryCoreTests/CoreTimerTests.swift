@@ -1,7 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
+@Suite(.unit)
 struct CoreTimerTests {
     private let harness = CoreHarness.follower()
     private var now: Int64 { harness.now.monotonicMilliseconds }

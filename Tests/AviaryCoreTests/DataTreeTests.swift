@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// The tree against a dictionary of paths, over random operations.
+@Suite(.unit)
 struct DataTreeModelTests {
     private struct ModelNode: Equatable {
         var data: [UInt8]?
@@ -155,6 +157,7 @@ struct DataTreeModelTests {
     }
 }
 
+@Suite(.unit)
 struct DataTreeTests {
     /// The values are what Apache 3.9.5 computes.
     @Test func `a fresh tree has the digest that Apache gives it`() {

@@ -1,9 +1,11 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
+@Suite(.unit)
 struct EntryPoolTests {
     @Test(arguments: [1, 127, 128, 129, 1000])
     func `an entry that is still held does not change`(heldCount: Int) {

@@ -1,11 +1,13 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryCore
 
 /// When an ensemble announces ClickHouse Keeper's extensions.
+@Suite(.unit)
 struct ExtensionSupportTests {
     private static let secondLink = LinkID(11)
 

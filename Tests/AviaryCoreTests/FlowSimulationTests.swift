@@ -1,6 +1,8 @@
+import TestSupport
 import Testing
 
 /// Slow, stalling, silent and send-before-read clients of several tenants, against one core.
+@Suite(.long)
 struct FlowSimulationTests {
     private static let seeds: Range<UInt64> = 0..<24
 

@@ -1,5 +1,6 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 
@@ -7,6 +8,7 @@ import Zab
 
 /// What a follower does for its clients and with its tree, by the numbers of the pitfalls in
 /// `docs/conformance/pitfalls.md`.
+@Suite(.unit)
 struct FollowerPitfallTests {
     /// A client of a follower, whose session is the transaction with this zxid.
     private func client(

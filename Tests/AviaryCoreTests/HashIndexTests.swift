@@ -1,7 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
+@Suite(.unit)
 struct HashIndexTests {
     @Test(arguments: [UInt32(1), 3, 97])
     func `the index matches a set under random inserts and removals`(spread: UInt32) {

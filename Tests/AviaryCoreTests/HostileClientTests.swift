@@ -1,11 +1,13 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// What one client can make a server do is bounded; each of these once ended or froze one.
-@Suite struct HostileClientTests {
+@Suite(.unit)
+struct HostileClientTests {
     private func multi(_ count: Int, _ operation: (inout ByteBuffer, Int) -> Void) -> ByteBuffer {
         var body = ByteBuffer()
         for number in 0..<count { operation(&body, number) }

@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// What tests may do to sessions from outside.
+@Suite(.unit)
 struct InterventionTests {
     @Test func `forced expiry deletes a session's ephemerals and closes its connection`() {
         let harness = CoreHarness()

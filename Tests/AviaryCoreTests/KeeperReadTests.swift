@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// The feature flags, the listings and the multiRead of ClickHouse Keeper.
+@Suite(.unit)
 struct KeeperReadTests {
     private static let missing = Part.multi([.read(.getData, "/missing")], as: .multiRead)
     private static let zooKeepersFailure = hex("ffffffff 00 ffffff9b ffffff9b ffffffff 01 ffffffff")

@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// The writes of ClickHouse Keeper, alone and in a multi.
+@Suite(.unit)
 struct KeeperWriteTests {
     private static let locked = [ACL(.all, "ip", "192.0.2.1")]
     private static let end = "ffffffff 01 ffffffff"

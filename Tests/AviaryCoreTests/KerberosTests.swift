@@ -1,5 +1,6 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
@@ -11,7 +12,8 @@ private struct IdleExchange: KerberosExchange {
     }
 }
 
-@Suite struct KerberosTests {
+@Suite(.unit)
+struct KerberosTests {
     private let harness: CoreHarness = {
         var policy = SASLPolicy()
         policy.beginKerberos = { IdleExchange() }

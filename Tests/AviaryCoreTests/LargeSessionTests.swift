@@ -1,9 +1,11 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// Sessions with very many watches or ephemeral nodes.
+@Suite(.unit)
 struct LargeSessionTests {
     @Test func `abandoned watches are removed in slices and do not fire meanwhile`() {
         let harness = CoreHarness()

@@ -1,5 +1,6 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 
@@ -7,6 +8,7 @@ import Zab
 
 /// What a leader does for the clients of its learners, by the numbers of the pitfalls in
 /// `docs/conformance/pitfalls.md`.
+@Suite(.unit)
 struct LeaderPitfallTests {
     private let session = SessionID(0x100_0000_0000_0001)
 

@@ -1,11 +1,13 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryCore
 
 /// A leader whose window for each learner is filled by one create.
+@Suite(.unit)
 struct LearnerWindowTests {
     private let links = [CoreHarness.followerLink, LinkID(11)]
     private let harness = CoreHarness.leader { $0.learnerWindowBytes = 10 }

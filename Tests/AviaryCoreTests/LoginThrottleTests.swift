@@ -1,8 +1,10 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
+@Suite(.unit)
 struct LoginThrottleTests {
     private func attempt(_ user: ByteString, from host: String) -> LoginAttempt {
         LoginAttempt(

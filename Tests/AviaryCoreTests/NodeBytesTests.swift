@@ -1,8 +1,10 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
+@Suite(.unit)
 struct NodeBytesTests {
     /// On both sides of where a length no longer fits in the first four bytes.
     @Test(arguments: [

@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryCore
 
+@Suite(.unit)
 struct PipelineTests {
     @Test func `nothing is answered before it is persisted`() {
         let harness = CoreHarness()

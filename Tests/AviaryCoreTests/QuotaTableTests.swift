@@ -1,9 +1,11 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
+@Suite(.unit)
 struct QuotaTableTests {
     private static let exceeded = ZooKeeperError.quotaExceeded.rawValue
 

@@ -1,11 +1,13 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryCore
 
 /// What a client is told that asks for other members, in ZooKeeper's order of checks.
+@Suite(.unit)
 struct ReconfigureTests {
     private func answer(
         _ joining: ByteString? = nil, leaving: ByteString? = nil, members: ByteString? = nil,

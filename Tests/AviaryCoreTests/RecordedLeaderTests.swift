@@ -11,6 +11,7 @@ import Zab
 ///
 /// Pings are left out, which are sent at other times. Each row ends before the first request that the
 /// recording does not show, because a client of the leader's own sent it.
+@Suite(.unit)
 struct RecordedLeaderTests {
     struct Row: CustomTestStringConvertible {
         let recording: String

@@ -1,10 +1,12 @@
 import AviaryWire
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryCore
 
 /// A standalone server gets another tree while it runs.
+@Suite(.unit)
 struct RestoringTests {
     fileprivate static let epoch: Int64 = 7
 
@@ -93,6 +95,7 @@ extension CoreHarness {
 }
 
 /// What somebody hears who looks at the console.
+@Suite(.unit)
 struct ObservedChangesTests {
     @Test func `after 1,000 notices, changes are only counted until the console renews`() {
         let harness = CoreHarness()

@@ -1,11 +1,13 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryCore
 
 /// Sessions that are resumed on a new connection.
+@Suite(.unit)
 struct ResumptionTests {
     private let session = SessionID(5)
 

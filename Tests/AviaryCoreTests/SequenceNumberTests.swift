@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// Counters of 32 bits that come to their end.
+@Suite(.unit)
 struct SequenceNumberTests {
     private static let sequential: Int32 = 2
 

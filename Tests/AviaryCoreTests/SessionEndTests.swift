@@ -1,4 +1,5 @@
 import AviaryWire
+import TestSupport
 import Testing
 import Zab
 
@@ -6,6 +7,7 @@ import Zab
 
 /// A client is told that its session is no more when that is decided, and not before: who says so may
 /// be a leader of the past. In these tests the disk stands for the quorum.
+@Suite(.unit)
 struct SessionEndTests {
     /// A leader whose session 1 has expired, with the close proposed and not committed.
     private func expiring() -> (CoreHarness, SessionID) {

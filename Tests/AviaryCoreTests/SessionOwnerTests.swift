@@ -1,9 +1,11 @@
 import AviaryWire
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryCore
 
+@Suite(.unit)
 struct SessionOwnerTests {
     @Test func `a follower's late write does not reclaim a session that has visited the leader`() {
         let now = Now(monotonicMilliseconds: 0, wallMilliseconds: 0)

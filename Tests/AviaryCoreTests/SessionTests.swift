@@ -1,9 +1,11 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
+@Suite(.unit)
 struct SessionTests {
     @Test(arguments: [(1, 4000), (10_000, 10_000), (-5, 4000), (1_000_000, 40_000)])
     func `a requested session timeout is clamped to the limits`(asked: Int, given: Int) {

@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// Requests that restore more watches than one step may set.
+@Suite(.unit)
 struct SetWatchesTests {
     private static let pathBytes = 1000
     /// A persistent watch counts twice, unless it is recursive.

@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// Work that grows with the data is spread over many steps.
+@Suite(.unit)
 struct SlicedWorkTests {
     @Test func `sessions expire in slices, each after the commit of the last`() {
         let harness = CoreHarness()

@@ -1,12 +1,14 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryCore
 
 /// What monitoring draws, for each role. Times go by as the harness says.
-@Suite struct StatisticsTests {
+@Suite(.unit)
+struct StatisticsTests {
     @Test func `a leader records quorum and per-follower ack latencies`() {
         let harness = CoreHarness.leader()
         let client = harness.client()

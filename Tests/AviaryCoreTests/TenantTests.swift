@@ -1,9 +1,11 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
+@Suite(.unit)
 struct TenantTests {
     private static let refused = ZooKeeperError.quotaExceeded.rawValue
     private static let byAddress = Tenant.Scope.identity(Identity(scheme: "ip", id: "10.0.0.0/8"))

@@ -1,11 +1,13 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryCore
 
-@Suite struct ThrottleTests {
+@Suite(.unit)
+struct ThrottleTests {
     private func sets(_ count: Int, from client: TestClient, bytes: Int = 1) -> ByteBuffer {
         var buffer = ByteBuffer()
         for number in 0..<count {
@@ -208,7 +210,8 @@ import Zab
     }
 }
 
-@Suite struct QuotaTests {
+@Suite(.unit)
+struct QuotaTests {
     private func limited(_ limits: String, enforced: Bool) -> (CoreHarness, TestClient) {
         let harness = CoreHarness({ $0.enforceQuota = enforced })
         let client = harness.client()
@@ -300,7 +303,8 @@ import Zab
     }
 }
 
-@Suite struct DistributionTests {
+@Suite(.unit)
+struct DistributionTests {
     @Test func `percentiles overestimate by at most 20 percent`() {
         var distribution = Distribution()
         for value in 1...10_000 { distribution.add(Int64(value)) }

@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// Cached listings and parents' paths. `checkInvariants` compares both with the nodes.
+@Suite(.unit)
 struct TreeCacheTests {
     private static func parent(_ number: Int) -> String {
         "/a-path-of-more-than-32-bytes-\(number)xx"

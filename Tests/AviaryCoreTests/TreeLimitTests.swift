@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryCore
 
+@Suite(.unit)
 struct TreeLimitTests {
     private static let full = ZooKeeperError.systemError.rawValue
     private let value = String(repeating: "x", count: 3000)

@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// The loader against `DataTree.load`, which looks every parent up.
+@Suite(.unit)
 struct TreeLoaderTests {
     private struct Record {
         var path: [UInt8]

@@ -1,10 +1,12 @@
 import AviaryWire
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryCore
 
 /// Applying and applying again, by the numbers of the pitfalls in `docs/conformance/pitfalls.md`.
+@Suite(.unit)
 struct TreePitfallTests {
     private let session = SessionID(7)
 

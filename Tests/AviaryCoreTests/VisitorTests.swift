@@ -1,10 +1,12 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// Those who come by HTTP.
-@Suite struct VisitorTests {
+@Suite(.unit)
+struct VisitorTests {
     private static let address = Identity(scheme: "ip", id: "127.0.0.1")
     private static let bob = Identity(scheme: "digest", id: "bob:HASH")
     private static let bobs = ACL(.all, "digest", "bob:HASH")

@@ -1,9 +1,11 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
+@Suite(.unit)
 struct WatchTests {
     private struct Event: Hashable {
         var type: WatchEventType

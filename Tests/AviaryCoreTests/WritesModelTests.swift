@@ -1,11 +1,13 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 
 /// Random pipelined writes of several sessions: what was predicted when they were prepared must be
 /// what came of applying them.
+@Suite(.unit)
 struct WritesModelTests {
     @Test(arguments: [11, 12, 13, 14] as [UInt64])
     func `digests predicted for random writes match the applied tree`(seed: UInt64) {

@@ -5,7 +5,8 @@ import Testing
 
 @testable import AviaryCore
 
-@Suite struct X509Tests {
+@Suite(.unit)
+struct X509Tests {
     private func harness() -> CoreHarness {
         CoreHarness(
             authentication: Authentication(

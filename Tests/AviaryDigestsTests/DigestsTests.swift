@@ -1,8 +1,10 @@
 import AviaryConfiguration
 import AviaryDigests
 import AviaryWire
+import TestSupport
 import Testing
 
+@Suite(.unit)
 struct DigestsTests {
     struct Known: Sendable {
         let hash: @Sendable ([UInt8]) -> [UInt8]

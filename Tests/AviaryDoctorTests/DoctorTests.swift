@@ -1,11 +1,13 @@
 import AviaryCore
 import AviaryWire
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryDoctor
 
-@Suite struct DoctorTests {
+@Suite(.unit)
+struct DoctorTests {
     /// A healthy ensemble of three.
     private static var healthy: EnsembleFacts {
         let modes = ["follower", "leader", "follower"]

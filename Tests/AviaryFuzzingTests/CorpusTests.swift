@@ -3,10 +3,9 @@ import Foundation
 import TestSupport
 import Testing
 
-/// What the fuzzer has found worth keeping, and inputs near it. `Scripts/fuzz` looks further.
-@Suite(.serialized) struct CorpusTests {
-    private static let mutationsPerTarget = 2000
-
+/// What the fuzzer has found worth keeping. `Scripts/fuzz` looks further.
+@Suite(.unit, .serialized)
+struct CorpusTests {
     @Test(arguments: FuzzTarget.allCases)
     func `no corpus input violates an invariant`(target: FuzzTarget) async throws {
         try await target.prepare()
@@ -15,6 +14,18 @@ import Testing
         for input in corpus.inputs { try corpus.run(input) }
         corpus.forgetLast()
     }
+
+    @Test func `a frame list round-trips its bytes, including a partial last frame`() {
+        let bytes: [UInt8] = [0, 0, 0, 1, 7, 0, 0, 0, 0, 0, 0, 0, 9, 1, 2]
+        let list = FrameList(bytes)
+        #expect(list.frames == [[7], []])
+        #expect(list.bytes == bytes)
+    }
+}
+
+@Suite(.long, .serialized)
+struct CorpusMutationTests {
+    private static let mutationsPerTarget = 2000
 
     @Test(arguments: FuzzTarget.allCases)
     func `no input near the corpus violates an invariant`(target: FuzzTarget) async throws {
@@ -27,13 +38,6 @@ import Testing
                 mutator.mutate(input, with: corpus.inputs, upTo: target.maximumByteCount))
         }
         corpus.forgetLast()
-    }
-
-    @Test func `a frame list round-trips its bytes, including a partial last frame`() {
-        let bytes: [UInt8] = [0, 0, 0, 1, 7, 0, 0, 0, 0, 0, 0, 0, 9, 1, 2]
-        let list = FrameList(bytes)
-        #expect(list.frames == [[7], []])
-        #expect(list.bytes == bytes)
     }
 }
 

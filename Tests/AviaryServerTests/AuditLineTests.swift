@@ -1,10 +1,12 @@
 import AviaryCore
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import AviaryServer
 
-@Suite struct AuditLineTests {
+@Suite(.sessions)
+struct AuditLineTests {
     private func line(
         _ operation: AuditEntry.Operation, _ path: ByteString?, isSuccess: Bool = true,
         identities: [Identity] = [Identity(scheme: "ip", id: "127.0.0.1")],

@@ -1,11 +1,13 @@
 import AviaryWire
 import Logging
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 @testable import AviaryServer
 
 /// What the log says of clients, and how often.
+@Suite(.sessions)
 struct ClientReportsTests {
     private let recorder = LogRecorder()
     private let remote = RemoteAddress(host: "10.0.0.7", port: 4000)

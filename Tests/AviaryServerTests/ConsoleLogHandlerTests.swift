@@ -1,10 +1,12 @@
 import Logging
+import TestSupport
 import Testing
 
 @testable import AviaryServer
 @testable import AviaryText
 
-@Suite struct `A line of the log` {
+@Suite(.sessions)
+struct `A line of the log` {
     private func line(
         _ message: String, _ metadata: Logger.Metadata = [:], level: Logger.Level = .info,
         atSeconds seconds: Int = 0, milliseconds: Int = 0, isColored: Bool = false

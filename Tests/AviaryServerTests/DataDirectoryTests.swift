@@ -8,6 +8,7 @@ import Testing
 @testable import AviaryServer
 @testable import AviarySystem
 
+@Suite(.sessions)
 struct DataDirectoryTests {
     private func member(in directory: TemporaryDirectory) throws -> ServerConfiguration {
         var configuration = try parseMember(threeMembers).configuration

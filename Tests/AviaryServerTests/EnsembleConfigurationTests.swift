@@ -27,7 +27,8 @@ private func refusal(
     return error.description
 }
 
-@Suite struct `The lines of an ensemble` {
+@Suite(.sessions)
+struct `The lines of an ensemble` {
     private typealias Member = EnsembleConfiguration.Member
     private typealias Address = EnsembleConfiguration.QuorumAddress
     private typealias Client = EnsembleConfiguration.ClientAddress
@@ -200,7 +201,8 @@ private func refusal(
     }
 }
 
-@Suite struct `Groups and weights` {
+@Suite(.sessions)
+struct `Groups and weights` {
     private static let three = ["server.1=a:1:2", "server.2=b:1:2", "server.3=c:1:2"]
 
     private func ids(_ numbers: Int64...) -> [ServerID] { numbers.map { ServerID($0) } }
@@ -280,7 +282,8 @@ private func refusal(
     }
 }
 
-@Suite struct `The text of an ensemble` {
+@Suite(.sessions)
+struct `The text of an ensemble` {
     /// What servers of ZooKeeper 3.9.5 sent each other, in votes and in NEWLEADER.
     private static var captured: Set<String> {
         get throws {

@@ -1,7 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import AviaryServer
 
+@Suite(.sessions)
 struct FairQueueTests {
     /// Clients that always want another turn, each at its own cost.
     private struct Flood {

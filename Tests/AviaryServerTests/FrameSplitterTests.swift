@@ -1,8 +1,10 @@
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryServer
 
+@Suite(.unit)
 struct FrameSplitterTests {
     @Test func `output is split at the end of each frame, also if a frame spans outboxes`() {
         let outboxes: [[UInt8]] = [

@@ -1,8 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import AviaryServer
 
-@Suite struct HealthTests {
+@Suite(.sessions)
+struct HealthTests {
     @Test func `a persistent failure is reported at once and then every ten seconds`() {
         var health = Health()
         var told: [Int64] = []

@@ -1,6 +1,7 @@
 import Glibc
 import NIOCore
 import NIOPosix
+import TestSupport
 import Testing
 
 @testable import AviaryConfiguration
@@ -8,6 +9,7 @@ import Testing
 @testable import AviarySystem
 
 /// Ports that are opened on more than one address.
+@Suite(.sessions)
 final class ListeningSocketsTests {
     private let reserved: ReservedPort
     private let loop = MultiThreadedEventLoopGroup.singleton.next()

@@ -8,6 +8,7 @@ import Testing
 @testable import AviaryServer
 
 /// SASL between members, against what two members of Apache ZooKeeper 3.9.5 said to each other.
+@Suite(.sessions)
 struct MemberExchangeTests {
     private static let digestURI = "zookeeper-quorum/zk-quorum-sasl-md5"
 

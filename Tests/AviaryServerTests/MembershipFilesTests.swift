@@ -1,5 +1,6 @@
 import AviaryWire
 import Foundation
+import TestSupport
 import Testing
 import Zab
 
@@ -7,6 +8,7 @@ import Zab
 @testable import AviaryServer
 
 /// What a reconfiguration leaves beside a `zoo.cfg`, for this server and for Apache's.
+@Suite(.sessions)
 struct MembershipFilesTests {
     private static let lines = """
         # who we are

@@ -1,9 +1,11 @@
 import AviarySystem
+import TestSupport
 import Testing
 
 @testable import AviaryServer
 
-@Suite struct MemoryLimitTests {
+@Suite(.sessions)
+struct MemoryLimitTests {
     private static let version2 = "30 25 0:26 / /sys/fs/cgroup rw shared:4 - cgroup2 cgroup2 rw"
 
     @Test func `a systemd unit's limit files include those of its parent cgroups`() {

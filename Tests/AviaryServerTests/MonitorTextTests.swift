@@ -1,9 +1,11 @@
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryServer
 @testable import AviarySystem
 
+@Suite(.sessions)
 struct MonitorTextTests {
     @Test func `per-namespace metrics are prefixed with the namespace`() {
         var metrics = Metrics()

@@ -2,11 +2,13 @@ import AviarySystem
 import Glibc
 import NIOCore
 import NIOPosix
+import TestSupport
 import Testing
 
 @testable import AviaryServer
 
 /// Messages name what the system said, and no function of a library.
+@Suite(.sessions)
 struct PlainErrorsTests {
     private let group = MultiThreadedEventLoopGroup.singleton
 

@@ -8,6 +8,7 @@ import Testing
 @testable import AviaryServer
 
 /// Directories that earlier releases left behind, in `Tests/Fixtures/releases`.
+@Suite(.sessions)
 struct ReleaseTests {
     private static let folder = fixture("releases")
 

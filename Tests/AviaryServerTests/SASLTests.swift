@@ -7,7 +7,8 @@ import Testing
 @testable import AviaryConfiguration
 @testable import AviaryServer
 
-@Suite struct DigestMD5Tests {
+@Suite(.sessions)
+struct DigestMD5Tests {
     /// RFC 2831, section 4.
     private func exchange() -> DigestMD5 {
         DigestMD5(
@@ -94,7 +95,8 @@ import Testing
     }
 }
 
-@Suite struct SASLUsersTests {
+@Suite(.sessions)
+struct SASLUsersTests {
     private let jaas = """
         /* two sections */
         Client { org.example.Module optional; };

@@ -5,6 +5,7 @@ import NIOCore
 import TestSupport
 import Testing
 
+@Suite(.sessions)
 struct ServerTests {
     @Test func `acknowledged writes and sessions survive a restart`()
         async throws

@@ -7,6 +7,7 @@ import Testing
 @testable import AviarySystem
 @testable import AviaryText
 
+@Suite(.sessions)
 struct TextTests {
     @Test(arguments: [
         ("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="),

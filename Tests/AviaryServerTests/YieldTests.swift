@@ -1,9 +1,11 @@
 import NIOCore
 import NIOPosix
+import TestSupport
 import Testing
 
 @testable import AviaryServer
 
+@Suite(.sessions)
 struct YieldTests {
     /// Runs slices of work until a datagram is read, which it sends to itself from the tenth slice.
     private final class SlicedWork: ChannelInboundHandler {

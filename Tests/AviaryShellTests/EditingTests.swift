@@ -1,7 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import AviaryShell
 
+@Suite(.unit)
 struct EditingTests {
     @Test(arguments: [
         ("  get  /a ", ["get", "/a"]), (#"set /a "b c" 'd "e"'"#, ["set", "/a", "b c", #"d "e""#]),

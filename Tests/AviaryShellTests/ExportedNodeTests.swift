@@ -1,9 +1,11 @@
 import AviaryClient
 import AviaryText
+import TestSupport
 import Testing
 
 @testable import AviaryShell
 
+@Suite(.unit)
 struct ExportedNodeTests {
     private func node(_ line: String) throws(ShellError) -> ExportedNode {
         let bytes = Array(line.utf8)[...]

@@ -1,10 +1,12 @@
 import Foundation
+import TestSupport
 import Testing
 import X509
 
 @testable import AviaryTLS
 
-@Suite struct CertificateAuthorityTests {
+@Suite(.unit)
+struct CertificateAuthorityTests {
     private let authority: CertificateAuthority
     private let folder = TemporaryFolder()
 

@@ -1,9 +1,11 @@
 import NIOCore
 import NIOEmbedded
+import TestSupport
 import Testing
 
 @testable import AviaryTLS
 
+@Suite(.unit)
 struct HandshakeTests {
     /// A channel accepts handlers until the event loop's next turn after it was closed.
     @Test func `a handshake fails if its connection has just closed`() throws {

@@ -1,8 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import AviaryTLS
 
-@Suite struct KeyStoreTests {
+@Suite(.unit)
+struct KeyStoreTests {
     @Test(arguments: [
         "server.pem", "server.p12", "server.jks", "server-ec.pem", "server-chain.pem", "client.p12",
         "client.jks", "stores/really-pkcs12.jks", "stores/server-3des.p12", "stores/server-rc2.p12",

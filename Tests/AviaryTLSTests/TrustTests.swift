@@ -1,11 +1,13 @@
 import FoundationEssentials
 import NIOSSL
+import TestSupport
 import Testing
 import X509
 
 @testable import AviaryTLS
 
-@Suite struct TrustTests {
+@Suite(.unit)
+struct TrustTests {
     @Test(arguments: ["ca.pem", "trust.jks", "trust.p12", "stores/trust-without-marks.p12"])
     func `a trust store is read whatever its format`(name: String) throws {
         let store = try TrustStore(Fixture.store(name))

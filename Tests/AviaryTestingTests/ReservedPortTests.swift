@@ -3,6 +3,7 @@ import Glibc
 import TestSupport
 import Testing
 
+@Suite(.sessions)
 struct ReservedPortTests {
     @Test func `a stopped server's port stays reserved`() async throws {
         try await TestingServer.withServer { server in

@@ -1,8 +1,9 @@
 import AviaryClient
 import AviaryTesting
+import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(3)))
+@Suite(.sessions, .timeLimit(.minutes(3)))
 struct TestingEnsembleTests {
     @Test(arguments: [1, 3, 5])
     func `an ensemble has one leader, and all members serve`(count: Int) async throws {

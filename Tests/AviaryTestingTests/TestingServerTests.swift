@@ -4,7 +4,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.sessions, .timeLimit(.minutes(2)))
 struct TestingServerTests {
     /// SwiftNIO prints a line for such a task, and will end the process in a later version.
     @Test func `a stopping server schedules no task on a closed event loop`() async {

@@ -1,11 +1,13 @@
 import AviaryCore
 import AviaryDoctor
 import AviaryWire
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryTools
 
+@Suite(.unit)
 struct EnsemblePlanTests {
     private static func member(_ id: Int64) throws -> EnsembleConfiguration.Member {
         try EnsembleConfiguration.Member(line: "\(id)=zk\(id):2888:3888;2181")

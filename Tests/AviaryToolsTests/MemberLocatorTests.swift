@@ -1,9 +1,11 @@
 import AviaryClient
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryTools
 
+@Suite(.unit)
 struct MemberLocatorTests {
     /// The lines of members 1 and 2, the address of member 1, and where member 2 is looked for.
     @Test(arguments: [

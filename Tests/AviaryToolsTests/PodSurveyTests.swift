@@ -1,9 +1,11 @@
 import AviaryWire
+import TestSupport
 import Testing
 import Zab
 
 @testable import AviaryTools
 
+@Suite(.unit)
 struct PodSurveyTests {
     private static func list(_ count: Int) throws -> PodList {
         try PodList(lines: (0..<count).map { "\($0 + 1)=zk-\($0).zk.test:2888:3888;2181" })

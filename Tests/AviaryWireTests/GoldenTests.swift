@@ -1,8 +1,10 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 /// Bytes that real clients sent to a real server.
+@Suite(.unit)
 struct GoldenTests {
     /// A record read from a request's body and written again.
     private struct Decoded {

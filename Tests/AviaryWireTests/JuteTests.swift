@@ -1,7 +1,9 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
+@Suite(.unit)
 struct JuteTests {
     @Test(arguments: [Int32(-2), 5, .max])
     func `an out-of-bounds buffer length is refused`(length: Int32) {
@@ -70,6 +72,7 @@ struct JuteTests {
     }
 }
 
+@Suite(.unit)
 struct ReconfigTests {
     @Test func `a reconfig request round-trips, and its truncations are refused`() throws {
         var buffer = ByteBuffer()
@@ -92,6 +95,7 @@ struct ReconfigTests {
     }
 }
 
+@Suite(.unit)
 struct PathTests {
     @Test(arguments: [
         "/", "/a", "/a/b", "/...", "/.x", "/a b", "/\u{a0}", "/\u{2028}", "/\u{f900}",
@@ -160,6 +164,7 @@ struct PathTests {
     }
 }
 
+@Suite(.unit)
 struct NodeOwnerTests {
     @Test func `the owner field distinguishes container, TTL and ephemeral nodes`() {
         #expect(NodeOwner.container.isContainer)

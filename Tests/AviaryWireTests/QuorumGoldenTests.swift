@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 /// Bytes that servers of Apache ZooKeeper 3.9.5 sent each other, in `Tests/Fixtures/quorum-wire`.
+@Suite(.unit)
 struct QuorumGoldenTests {
     @Test func `all quorum recordings load`() {
         #expect(QuorumRecording.all.count == 9)

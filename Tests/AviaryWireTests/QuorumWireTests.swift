@@ -3,6 +3,7 @@ import NIOCore
 import TestSupport
 import Testing
 
+@Suite(.unit)
 struct QuorumWireTests {
     private func packet(dataLength: Int32, then rest: [Int32] = []) -> [UInt8] {
         var buffer = ByteBuffer()

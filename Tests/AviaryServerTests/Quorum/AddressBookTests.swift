@@ -8,6 +8,7 @@ import Testing
 
 @testable import AviaryServer
 
+@Suite(.sessions)
 struct AddressBookTests {
     enum Trouble: CaseIterable {
         case none, slow, noAnswer, deleted

@@ -9,6 +9,7 @@ import Zab
 @testable import AviaryServer
 
 /// Who keeps which connection of the election port, and what is sent on it.
+@Suite(.sessions)
 struct ElectionLinksTests {
     private static func member(_ id: Int64, election port: Int) -> PeerAddress {
         PeerAddress(id: ServerID(id), quorum: [.any], election: [.init("127.0.0.1", port)])

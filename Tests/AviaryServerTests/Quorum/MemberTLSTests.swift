@@ -10,6 +10,7 @@ import Zab
 @testable import AviaryServer
 
 /// Who is let in between members with TLS. `Tests/Live/tests/test_member_security.py` asks whole servers.
+@Suite(.sessions)
 struct MemberTLSTests {
     /// Certificates that anybody may know; their README says what each is.
     private static let keys = fixture("security").path

@@ -1,6 +1,7 @@
 import AviaryCore
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 
@@ -8,6 +9,7 @@ import Zab
 @testable import AviaryServer
 
 /// A learner and a leader on the quorum port: who hears of which link, and when.
+@Suite(.sessions)
 struct QuorumLinksTests {
     private static let info = LearnerInfo(server: ServerID(1), configurationVersion: .zero)
     private static let hello = StepEffects.Peer.sendToLeader(

@@ -10,6 +10,7 @@ import Zab
 @testable import AviaryServer
 
 /// A tree on its way from a leader to a learner.
+@Suite(.sessions)
 struct SnapshotLinkTests {
     private static let nodeCount = 50_000
 

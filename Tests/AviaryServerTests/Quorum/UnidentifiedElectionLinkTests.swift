@@ -1,6 +1,7 @@
 import AviaryCore
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 
@@ -8,6 +9,7 @@ import Zab
 @testable import AviaryServer
 
 /// What anybody may send to an election port, and what it costs.
+@Suite(.sessions)
 struct UnidentifiedElectionLinkTests {
     @Test func `an invalid frame length closes the link`() async throws {
         let peer = try await LinkPeer(1)

@@ -1,6 +1,7 @@
 import AviaryCore
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 
@@ -8,6 +9,7 @@ import Zab
 @testable import AviaryServer
 
 /// What anybody may send to a quorum port, or from one, and what it costs.
+@Suite(.sessions)
 struct UnidentifiedQuorumLinkTests {
     private static func hello(_ server: Int64) -> LearnerMessage {
         let info = LearnerInfo(server: ServerID(server), configurationVersion: .zero)

@@ -112,13 +112,10 @@ class Counts(TransferCase):
         self.assertEqual(1, self.add(self.path + '-copy'))
 
     def test_a_container_with_a_child_keeps_its_counter(self):
-        self.shell('create', '-c', self.path)
-        self.client.create(self.path + '/keep')
-        self.shell('create', self.path + '/gone')
-        self.shell('delete', self.path + '/gone')
-        self.shell('export', self.path, self.file)
-        self.shell('import', self.path + '-copy', self.file)
-        self.assertEqual(2, self.add(self.path + '-copy'))
+        lines = ({'path': '/', 'data': '', 'kind': 'container', 'createdChildren': 7}, {'path': '/keep', 'data': ''})
+        self.file.write_text(''.join(json.dumps(line) + '\n' for line in lines))
+        self.shell('import', self.path, self.file)
+        self.assertEqual(7, self.add(self.path))
 
     def test_a_file_that_would_fail_halfway_changes_nothing(self):
         for paths, reason in ((['/', '/a/b'], 'does not create it before'), (['/', '/a/b', '/a'], 'does not exist'),

@@ -1,21 +1,18 @@
 import AviaryClient
+import AviaryServer
 import CAllocationCounter
+import TestSupport
 import Testing
 
-#if DEBUG
-    private let isOptimized = false
-#else
-    private let isOptimized = true
-#endif
-
-@Suite(.enabled(if: isOptimized, "counts mean something only in a release build"))
+@Suite(.unit, .optimized)
 struct ClientAllocationTests {
     /// In a process of its own, because the count is of the whole process: with the server, whose
     /// part is some for each read of its socket. So the least of many rounds counts.
     @Test func `a pipelined get allocates at most 5 times`() async {
         await #expect(processExitsWith: .success) {
-            try await withTestServer { server in
-                try await ZooKeeper.withSession(server.connectString) { zk in
+            let directory = try TemporaryDirectory()
+            try await withServer(in: directory.path) { server in
+                try await ZooKeeper.withSession("127.0.0.1:\(server.port)") { zk in
                     try await zk.create("/a", [UInt8](repeating: 1, count: 100))
                     var counts: [Int] = []
                     for _ in 0..<50 {

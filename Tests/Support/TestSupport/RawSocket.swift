@@ -1,17 +1,14 @@
-import AviaryConfiguration
-import AviaryServer
 import AviaryWire
 import Foundation
 import Glibc
-import Logging
 import NIOCore
 
 /// A blocking socket, so that a test sees exactly what it sent and got.
-final class RawSocket {
+package final class RawSocket {
     private let descriptor: CInt
     private var buffer = [UInt8](repeating: 0, count: 1 << 20)
 
-    init(port: Int) throws {
+    package init(port: Int) throws {
         descriptor = socket(AF_INET, CInt(SOCK_STREAM.rawValue), 0)
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
@@ -30,7 +27,7 @@ final class RawSocket {
 
     deinit { close(descriptor) }
 
-    func send(_ bytes: ByteBuffer) {
+    package func send(_ bytes: ByteBuffer) {
         bytes.withUnsafeReadableBytes { bytes in
             var sent = 0
             while sent < bytes.count {
@@ -42,7 +39,7 @@ final class RawSocket {
     }
 
     /// Waits until so many bytes have come, without keeping them.
-    func drain(_ count: Int) -> Int {
+    package func drain(_ count: Int) -> Int {
         var received = 0
         while received < count {
             let part = read(descriptor, &buffer, min(buffer.count, count - received))
@@ -53,13 +50,13 @@ final class RawSocket {
     }
 
     /// The next frame's payload; nil at the end of the stream or after ten seconds.
-    func frame() -> [UInt8]? {
+    package func frame() -> [UInt8]? {
         guard let head = exactly(4) else { return nil }
         return exactly(head.reduce(0) { $0 << 8 | Int($1) })
     }
 
     /// Everything until the server closes.
-    func rest() -> String {
+    package func rest() -> String {
         var bytes: [UInt8] = []
         while true {
             let count = read(descriptor, &buffer, buffer.count)
@@ -81,22 +78,15 @@ final class RawSocket {
 
 extension RawSocket {
     /// - Returns: the session.
-    func shake(session: SessionID = .none) -> ConnectResponse? {
-        let request = ConnectRequest(
-            lastZxidSeen: .zero, timeoutMilliseconds: 30_000, session: session,
-            password: session.password, readOnly: false)
-        var bytes = ByteBuffer()
-        let start = bytes.beginFrame()
-        request.write(to: &bytes)
-        bytes.endFrame(start)
-        send(bytes)
+    package func shake(session: SessionID = .none) -> ConnectResponse? {
+        send(.handshake(session: session))
         guard let frame = frame() else { return nil }
         var reader = JuteReader(frame.raw)
         return try? ConnectResponse(from: &reader)
     }
 
     /// Sends a request and returns the reply's error and body.
-    func ask(
+    package func ask(
         _ code: OpCode, _ body: (inout ByteBuffer) -> Void
     ) -> (error: Int32, body: [UInt8])? {
         send(request(code, body))
@@ -106,25 +96,15 @@ extension RawSocket {
         return (header.error, Array(frame[reader.position...]))
     }
 
-    func request(_ code: OpCode, _ body: (inout ByteBuffer) -> Void) -> ByteBuffer {
-        var bytes = ByteBuffer()
-        let start = bytes.beginFrame()
-        RequestHeader(xid: 1, type: code.rawValue).write(to: &bytes)
-        body(&bytes)
-        bytes.endFrame(start)
-        return bytes
+    package func request(_ code: OpCode, _ body: (inout ByteBuffer) -> Void) -> ByteBuffer {
+        .request(code, body)
     }
 
-    func create(_ path: String, _ data: [UInt8]) -> Int32? {
-        ask(.create) { body in
-            body.writeJute(Array(path.utf8))
-            body.writeJute(data)
-            ACL.writeList(ACL.openToAll, to: &body)
-            body.writeInteger(Int32(0))
-        }?.error
+    package func create(_ path: String, _ data: [UInt8]) -> Int32? {
+        ask(.create) { $0.writeCreate(path, bytes: data) }?.error
     }
 
-    func get(_ path: String) -> [UInt8]? {
+    package func get(_ path: String) -> [UInt8]? {
         guard let reply = ask(.getData, { $0.writeGet(path) }), reply.error == 0 else { return nil }
         var reader = JuteReader(reply.body.raw)
         return (try? reader.readBuffer()) ?? nil
@@ -132,7 +112,36 @@ extension RawSocket {
 }
 
 extension ByteBuffer {
-    mutating func writeGet(_ path: String) {
+    package static func handshake(session: SessionID = .none) -> ByteBuffer {
+        let request = ConnectRequest(
+            lastZxidSeen: .zero, timeoutMilliseconds: 30_000, session: session,
+            password: session.password, readOnly: false)
+        return framed { request.write(to: &$0) }
+    }
+
+    package static func request(_ code: OpCode, _ body: (inout ByteBuffer) -> Void) -> ByteBuffer {
+        framed {
+            RequestHeader(xid: 1, type: code.rawValue).write(to: &$0)
+            body(&$0)
+        }
+    }
+
+    private static func framed(_ write: (inout ByteBuffer) -> Void) -> ByteBuffer {
+        var bytes = ByteBuffer()
+        let start = bytes.beginFrame()
+        write(&bytes)
+        bytes.endFrame(start)
+        return bytes
+    }
+
+    package mutating func writeCreate(_ path: String, bytes data: [UInt8]) {
+        writeJute(Array(path.utf8))
+        writeJute(data)
+        ACL.writeList(ACL.openToAll, to: &self)
+        writeInteger(Int32(0))
+    }
+
+    package mutating func writeGet(_ path: String) {
         writeJute(Array(path.utf8))
         writeBool(false)
     }

@@ -5,13 +5,7 @@ import NIOCore
 import TestSupport
 import Testing
 
-#if DEBUG
-    private let isOptimized = false
-#else
-    private let isOptimized = true
-#endif
-
-@Suite(.enabled(if: isOptimized, "counts mean something only in a release build"))
+@Suite(.unit, .optimized)
 struct SocketAllocationTests {
     /// In a process of its own, because the count is of the whole process.
     @Test func `a thousand pipelined reads over a socket allocate at most 300 times`() async {
