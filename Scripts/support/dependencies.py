@@ -20,8 +20,8 @@ CACHE = pathlib.Path(os.environ.get("AVIARY_TEST_CACHE") or USER_CACHE / "aviary
 TIMEOUT_SECONDS = 900
 PIP = (sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check", "--retries", "2")
 
-# kazoo, and the imports of its own test suite.
-CLIENTS = ("kazoo==2.11.0", "pytest", "pure-sasl", "gevent", "eventlet", "objgraph")
+# kazoo, the test runner, the browser's driver, and the imports of kazoo's own test suite.
+CLIENTS = ("kazoo==2.11.0", "pytest>=9", "pytest-xdist", "selenium", "pure-sasl", "gevent", "eventlet", "objgraph")
 # For kazoo's Kerberos logins. It is compiled against libkrb5-dev, so it may fail by itself.
 KERBEROS = ("pykerberos==1.2.4",)
 
@@ -57,7 +57,6 @@ DEBIAN_PACKAGES = {
     "libkrb5-dev": "krb5-config",
     "openssl": "openssl",
     "prometheus": "promtool",
-    "python3-selenium": "/usr/lib/python3/dist-packages/selenium",
     "redis-server": "redis-server",
     "spin": "spin",
     "strace": "strace",
@@ -187,7 +186,7 @@ def install() -> None:
     pip = {} if has_pip() else {"python3-pip": "/usr/lib/python3/dist-packages/pip"}
     parts: dict[str, Callable[[], object]] = {
         "Debian packages": lambda: install_debian(pip | DEBIAN_PACKAGES),
-        "kazoo": lambda: install_python(*CLIENTS),
+        "pytest and kazoo": lambda: install_python(*CLIENTS),
         "pykerberos": lambda: install_python(*KERBEROS),
         "Apache ZooKeeper 3.9.5 and Curator": lambda: populate(JARS, extract_jars),
         "ClickHouse's engine": lambda: populate(CLICKHOUSE_ENGINE, install_clickhouse),

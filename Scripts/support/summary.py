@@ -2,9 +2,8 @@
 
 usage: summary.py FOLDER
 
-FOLDER has the file `steps`, with a line "status, seconds, log, title" for each step, separated by tabs.
-In a log, a runner reports its totals as "N passed, N failed" and each skip as "SKIPPED name (reason)".
-Swift Testing's and unittest's own lines are understood too.
+FOLDER has the file `steps`, with a line "status, seconds, name, title" for each step, separated by tabs. A test runner
+leaves its JUnit results in NAME.xml. Other programs report a skip in NAME.log, as "SKIPPED name (reason)".
 """
 
 import dataclasses
@@ -13,17 +12,14 @@ import os
 import pathlib
 import re
 import sys
+from xml.etree import ElementTree
 
 EXPECTED_SKIPS = pathlib.Path(__file__).resolve().parents[2] / "Tests/expected-skips.txt"
 NAMES_SHOWN = 5
 
 SKIP = re.compile(r"^SKIPPED:? (.*?)(?: \((.*)\))?$", re.MULTILINE)
-SWIFT_SKIP = re.compile(r'^\S+ +Test (.*) (?:skipped|was cancelled after [\d.]+ seconds)(?:: "(.*)"|\.)$', re.MULTILINE)
-SWIFT_TOTAL = re.compile(r"^\S+ +Test run with (\d+) tests? ", re.MULTILINE)
-SWIFT_FAILURE = re.compile(r"^\S+ +Test (?!run with )(.*) failed after ", re.MULTILINE)
-TOTAL = re.compile(r"^(\d+) passed, (\d+) failed(?:, \d+ skipped)?$", re.MULTILINE)
-UNITTEST_TOTAL = re.compile(r"^Ran (\d+) tests? in .*\n\nOK$", re.MULTILINE)
-FAILURE = re.compile(r"^FAIL:? (.*)$", re.MULTILINE)
+# Swift Testing reports the tiers that a step did not select as skipped.
+OTHER_TIER = "is not in AVIARY_TIERS"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -37,26 +33,35 @@ class Step:
     title: str
     seconds: int
     passed: int
-    failed: int
     failures: list[str]
     skips: list[Skip]
 
 
-def parse_step(title: str, status: int, seconds: int, log: str) -> Step:
-    log = re.sub(r"\x1b\[[0-9;]*m", "", log)
-    swift_skips, swift_failures = SWIFT_SKIP.findall(log), SWIFT_FAILURE.findall(log)
-    skips = [Skip(name, reason or "no reason given") for name, reason in SKIP.findall(log) + swift_skips]
-    totals = [(int(passed), int(failed)) for passed, failed in TOTAL.findall(log)]
-    totals += [(int(count), 0) for count in UNITTEST_TOTAL.findall(log)]
-    if counts := SWIFT_TOTAL.findall(log):
-        totals.append((sum(map(int, counts)) - len(swift_skips) - len(swift_failures), len(swift_failures)))
-    passed, failed = sum(each[0] for each in totals), sum(each[1] for each in totals)
-    failures = FAILURE.findall(log) + swift_failures
-    if status != 0:
-        return Step(title, seconds, passed, max(failed, 1), failures or [f"exit status {status}"], skips)
-    if totals and not passed and not failed and not skips:
-        return Step(title, seconds, 0, 1, ["no test ran"], skips)
-    return Step(title, seconds, passed, failed, failures if failed else [], skips)
+def parse_step(title: str, status: int, seconds: int, log: str, junit: str | None) -> Step:
+    step = Step(title, seconds, 0, [], [])
+    if junit is None:
+        step.skips = [Skip(name, reason or "no reason given") for name, reason in SKIP.findall(log)]
+    else:
+        try:
+            for case in ElementTree.fromstring(junit).iter("testcase"):
+                count(case, step)
+        except ElementTree.ParseError:
+            step.failures.append("the runner did not finish its results")
+        if not (step.passed or step.failures or step.skips):
+            step.failures.append("no test ran")
+    if status != 0 and not step.failures:
+        step.failures.append(f"exit status {status}")
+    return step
+
+
+def count(case: ElementTree.Element, step: Step) -> None:
+    name, skipped = f"{case.get('classname')}.{case.get('name')}", case.find("skipped")
+    if case.find("failure") is not None or case.find("error") is not None:
+        step.failures.append(name)
+    elif skipped is None:
+        step.passed += 1
+    elif not (reason := skipped.get("message") or skipped.text or "no reason given").endswith(OTHER_TIER):
+        step.skips.append(Skip(name, reason))
 
 
 def is_expected(skip: Skip, listing: str) -> bool:
@@ -69,8 +74,9 @@ def summarize(steps: list[Step], listing: str, is_ci: bool) -> tuple[list[str], 
     lines = [f"{'':44} passed failed skipped seconds"]
     groups: dict[tuple[bool, str], list[str]] = {}
     for step in steps:
-        passed = step.passed or ("" if step.failed or step.skips else "ok")
-        lines.append(f"{step.title:44} {passed:>6} {step.failed or '':>6} {len(step.skips) or '':>7} {step.seconds:>7}")
+        passed = step.passed or ("" if step.failures or step.skips else "ok")
+        counts = f"{passed:>6} {len(step.failures) or '':>6} {len(step.skips) or '':>7}"
+        lines.append(f"{step.title:44} {counts} {step.seconds:>7}")
         for skip in step.skips:
             groups.setdefault((not is_expected(skip, listing), skip.reason), []).append(skip.name)
     lines.append("")
@@ -81,7 +87,7 @@ def summarize(steps: list[Step], listing: str, is_ci: bool) -> tuple[list[str], 
             unexpected += len(names)
             lines += [f"    {name}" for name in names[:NAMES_SHOWN]] + ["    ..."] * (len(names) > NAMES_SHOWN)
     lines += [f"FAILED {step.title}: {failure}" for step in steps for failure in step.failures]
-    failed, skipped = sum(step.failed for step in steps), sum(len(step.skips) for step in steps)
+    failed, skipped = sum(len(step.failures) for step in steps), sum(len(step.skips) for step in steps)
     if is_ci and unexpected:
         lines.append("FAILED: in CI, a skip is a failure unless Tests/expected-skips.txt lists it")
         failed, skipped = failed + unexpected, skipped - unexpected
@@ -93,8 +99,10 @@ def main() -> None:
     folder = pathlib.Path(sys.argv[1])
     steps = []
     for row in (folder / "steps").read_text().splitlines():
-        status, seconds, log, title = row.split("\t")
-        steps.append(parse_step(title, int(status), int(seconds), (folder / log).read_text(errors="replace")))
+        status, seconds, name, title = row.split("\t")
+        log, results = (folder / f"{name}.log").read_text(errors="replace"), folder / f"{name}.xml"
+        junit = results.read_text(errors="replace") if results.exists() else None
+        steps.append(parse_step(title, int(status), int(seconds), log, junit))
     lines, succeeded = summarize(steps, EXPECTED_SKIPS.read_text(), is_ci=bool(os.environ.get("CI")))
     print("\n".join(lines))
     sys.exit(0 if succeeded else 1)

@@ -1,4 +1,4 @@
-"""The layout of Tests/Live."""
+"""The layout of the tests."""
 
 import pathlib
 import re
@@ -13,3 +13,11 @@ class Layout(unittest.TestCase):
         self.assertTrue(files)
         imports = re.compile(r"^ *(from|import) (tests\b|test_)", re.MULTILINE)
         self.assertEqual([], [file.name for file in files if imports.search(file.read_text())])
+
+    def test_every_swift_suite_has_a_tier(self):
+        files = list(LIVE.parent.glob("*Tests/**/*.swift"))
+        self.assertTrue(files)
+        # A top-level type with a test in it, and the line above it.
+        suites = re.compile(r"(?m)^(.*)\n(?:@.* )?(?:final )?(?:struct|class|actor) .*\n(?: .*\n|\n)*? +@Test")
+        above = [(file.name, line) for file in files for line in suites.findall(file.read_text())]
+        self.assertEqual([], [name for name, line in above if not re.match(r"@Suite\(\.(unit|sessions|long)", line)])

@@ -16,33 +16,38 @@ lint = importlib.import_module("lint")
 summary = importlib.import_module("summary")
 
 
+def junit(*bodies, suite="short"):
+    cases = "".join(f'<testcase classname="{suite}" name="one">{body}</testcase>' for body in bodies)
+    return f"<testsuites><testsuite>{cases}</testsuite></testsuites>"
+
+
 class Summary(unittest.TestCase):
-    def verdict(self, log, status=0, is_ci=True):
-        lines, succeeded = summary.summarize([summary.parse_step("step", status, 1, log)], "long.* | slow", is_ci)
+    def verdict(self, results, log="", status=0, is_ci=True):
+        step = summary.parse_step("step", status, 1, log, results)
+        lines, succeeded = summary.summarize([step], "long.* | slow", is_ci)
         return lines[-1], succeeded
 
     def test_an_unlisted_skip_fails_only_in_ci(self):
-        log = "SKIPPED locks (no Curator (5.9))\n2 passed, 0 failed, 1 skipped\n"
-        self.assertEqual(("2 passed, 1 failed, 0 skipped", False), self.verdict(log))
-        self.assertEqual(("2 passed, 0 failed, 1 skipped", True), self.verdict(log, is_ci=False))
+        results = junit("", "", '<skipped message="no Curator"/>')
+        self.assertEqual(("2 passed, 1 failed, 0 skipped", False), self.verdict(results))
+        self.assertEqual(("2 passed, 0 failed, 1 skipped", True), self.verdict(results, is_ci=False))
+        self.assertFalse(self.verdict(None, "SKIPPED locks (no Curator (5.9))")[1])
 
     def test_a_listed_skip_must_match_in_name_and_reason(self):
-        self.assertTrue(self.verdict("SKIPPED long.one (slow)")[1])
-        self.assertFalse(self.verdict("SKIPPED long.one (no Java)")[1])
-        self.assertFalse(self.verdict("SKIPPED short.one (slow)")[1])
+        self.assertTrue(self.verdict(junit('<skipped message="slow"/>', suite="long"))[1])
+        self.assertFalse(self.verdict(junit('<skipped message="no Java"/>', suite="long"))[1])
+        self.assertFalse(self.verdict(junit('<skipped message="slow"/>'))[1])
 
     def test_swift_testing_is_counted(self):
-        log = (
-            '➜ Test "dig asks" skipped: "dig is not installed"\n➜ Test other() skipped.\n'
-            '✔ Test "a damaged file is skipped" passed after 0.1 seconds.\n'
-            '✘ Test "it works" failed after 0.1 seconds with 1 issue.\n'
-            "✘ Test run with 9 tests in 2 suites failed after 1.0 seconds with 1 issue.\n"
-        )
-        self.assertEqual(("6 passed, 1 failed, 2 skipped", False), self.verdict(log, 1, is_ci=False))
+        other_tier = "<skipped>long is not in AVIARY_TIERS</skipped>"
+        results = junit("", "<skipped>dig is not installed</skipped>", "<skipped/>", "<failure/>", other_tier)
+        self.assertEqual(("1 passed, 1 failed, 2 skipped", False), self.verdict(results, status=1, is_ci=False))
 
     def test_a_crash_or_an_empty_run_fails(self):
-        self.assertFalse(self.verdict("3 passed, 0 failed\n", status=139)[1])
-        self.assertFalse(self.verdict("0 passed, 0 failed, 0 skipped\n")[1])
+        self.assertFalse(self.verdict(junit(""), status=139)[1])
+        self.assertFalse(self.verdict(junit("<error/>"))[1])
+        self.assertFalse(self.verdict("<testsuites>")[1])
+        self.assertFalse(self.verdict(junit())[1])
 
 
 class Exemptions(unittest.TestCase):

@@ -1,4 +1,4 @@
-import AviaryWire
+package import AviaryWire
 import NIOCore
 import Zab
 

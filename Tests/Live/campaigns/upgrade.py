@@ -20,8 +20,10 @@ import os
 import shlex
 import shutil
 import sys
+import unittest
 
 import harness
+from campaigns import cases
 from harness import ensembles
 from harness.ensembles import AVIARY
 from harness.replacement import ReplacementCase
@@ -57,4 +59,6 @@ def main():
     if not harness.optional("kazoo"):
         parser.error("the clients need the Python package kazoo: Tests/Live/run --only-install")
     ensembles.COMMANDS[EARLIER] = f"{shlex.quote(os.path.abspath(earlier))} server {{cfg}}"
-    harness.run_tests(sys.modules[__name__], options.runs)
+    loader = unittest.TestLoader()
+    loader.testNamePatterns = [f"*{name}*" for name in options.runs] or None
+    sys.exit(0 if cases.run(loader.loadTestsFromModule(sys.modules[__name__]), seconds=600) else 1)

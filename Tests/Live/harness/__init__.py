@@ -1,9 +1,10 @@
-"""Starts a server for the tests of real clients, and runs tests with one line for each.
+"""Starts a server for the tests of real clients.
 
 The command of the server comes from --server or from AVIARY_TEST_SERVER; {cfg} in it stands for the
 configuration file. `apache` is short for Debian's Apache ZooKeeper.
 """
 import atexit
+import collections
 import fcntl
 import importlib
 import os
@@ -18,7 +19,6 @@ import subprocess
 import sys
 import tempfile
 import time
-import traceback
 import unittest
 
 from harness import options as run_options
@@ -50,12 +50,13 @@ EXAMPLES = pathlib.Path(os.environ.get('AVIARY_EXAMPLES') or BIN)
 SUPER_USER = 'super:secret'
 SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest=super:lK75jTNcA+U9vtVEw5vB51mj/w4='
 LONGEST_START_SECONDS = 30.0
-LONGEST_TEST_SECONDS = 600
 
 BASIC_SETTINGS = ('tickTime=2000', 'clientPortAddress=127.0.0.1', 'admin.enableServer=false',
                   'maxClientCnxns=0', '4lw.commands.whitelist=*')
 
 servers: list['Server'] = []
+# The ends of the logs of the last servers that were stopped, for the report of a failed test.
+stopped_logs: collections.deque[str] = collections.deque(maxlen=10)
 
 
 class StartRefused(Exception):
@@ -246,6 +247,7 @@ class Server:
             self.kill()
         if self in servers:
             servers.remove(self)
+            stopped_logs.append(self.log_tail())
         if self.owned:
             shutil.rmtree(self.directory, ignore_errors=True)
 
@@ -293,79 +295,33 @@ class ServerCase(unittest.TestCase):
         self.path = '/' + re.sub(r'[^a-z0-9]+', '-', self.id().split('.')[-1].lower())
 
 
-class LineResult(unittest.TestResult):
-    """Prints a line for every test as it ends."""
-
-    def __init__(self):
-        super().__init__()
-        self.passed = 0
-        self.failed = 0
-        self.omitted = 0
-        self.began = time.monotonic()
-
-    def startTest(self, test):
-        super().startTest(test)
-        self.began = time.monotonic()
-        signal.alarm(LONGEST_TEST_SECONDS)
-
-    def stopTest(self, test):
-        signal.alarm(0)
-        super().stopTest(test)
-
-    @staticmethod
-    def name(test):
-        identity = test.id()
-        if identity.startswith('setUpClass'):
-            return 'every test of ' + identity[len('setUpClass ('):-1].replace(
-                '__main__', pathlib.Path(sys.argv[0]).stem)
-        return identity.replace('__main__.', pathlib.Path(sys.argv[0]).stem + '.')
-
-    def addSuccess(self, test):
-        self.passed += 1
-        print(f'PASS {self.name(test)} ({time.monotonic() - self.began:.1f} s)', flush=True)
-
-    def addSkip(self, test, reason):
-        self.omitted += 1
-        print(f'SKIPPED {self.name(test)} ({reason})', flush=True)
-
-    def addFailure(self, test, error):
-        self.failed += 1
-        reason = str(error[1]).splitlines()[:1]
-        print(f'FAIL {self.name(test)}: {error[0].__name__}: {"".join(reason)}')
-        details = ''.join(traceback.format_exception(*error)).splitlines()
-        if not isinstance(error[1], StartRefused):
-            for server in servers:
-                details += server.log_tail().splitlines()
-        print('\n'.join('    ' + line for line in details), flush=True)
-
-    addError = addFailure
-
-    def addSubTest(self, test, subtest, error):
-        if error is not None:
-            self.addFailure(subtest, error)
+def log_tails():
+    return '\n'.join([*stopped_logs, *(server.log_tail() for server in servers)])
 
 
-def too_long(*_):
-    raise TooLong(f'the test took more than {LONGEST_TEST_SECONDS} s')
+def limit_time(seconds):
+    """Raises TooLong in the main thread after this time."""
+    def too_long(*_):
+        raise TooLong(f'the test took more than {seconds} s')
 
-
-def main():
-    """Runs the tests of the calling file; words on the command line choose tests by name."""
-    run_options.take_from_command_line()
-    run_tests(sys.modules['__main__'], sys.argv[1:])
-
-
-def run_tests(module, words):
-    """Runs a module's tests, or those with one of the words in their names, and ends the process."""
     signal.signal(signal.SIGALRM, too_long)
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    loader = unittest.TestLoader()
-    if words:
-        loader.testNamePatterns = [f'*{word}*' for word in words]
-    suite = loader.loadTestsFromModule(module)
-    result = LineResult()
-    suite.run(result)
-    stop_all()
-    print(f'{result.passed} passed, {result.failed} failed, {result.omitted} skipped', flush=True)
-    # Threads that a broken client library left behind must not keep the process alive.
-    os._exit(1 if result.failed else 0)
+    signal.alarm(seconds)
+
+
+class ProgramCase(unittest.TestCase):
+    """Tests that run one of the project's own checking programs."""
+
+    def assert_passes(self, program, *arguments):
+        # With a file instead of a pipe, a process that the program leaves behind cannot block the test.
+        with tempfile.TemporaryFile('w+', errors='replace') as log:
+            process = subprocess.Popen([ROOT / program, *arguments], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=log,
+                                       stderr=log)
+            try:
+                status = process.wait()
+            finally:
+                process.terminate()
+                log.seek(0)
+                print(output := log.read())
+        self.assertEqual(0, status, f'the exit status of {program}')
+        if skipped := re.search(r'(?m)^SKIPPED:? (.*)', output):
+            self.skipTest(skipped[1])

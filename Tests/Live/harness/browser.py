@@ -1,18 +1,12 @@
-"""A browser that looks at the console of a server under test, and what strangers may put into a tree.
-
-Selenium is Debian's, so the tests run in Debian's Python.
-"""
+"""A browser that looks at the console of a server under test, and what strangers may put into a tree."""
 import json
-import os
 import shutil
-import sys
 import unittest
 import urllib.parse
 
 import harness
 from harness import admin
 
-SYSTEM_PYTHON = '/usr/bin/python3'
 webdriver = harness.optional('selenium.webdriver')
 HAS_BROWSER = webdriver and shutil.which('chromium') and shutil.which('chromedriver')
 
@@ -64,7 +58,7 @@ class Browser(unittest.TestCase):
         for option in OPTIONS:
             options.add_argument(option)
         options.set_capability('goog:loggingPrefs', {'browser': 'ALL', 'performance': 'ALL'})
-        service = webdriver.chrome.service.Service(shutil.which('chromedriver'))
+        service = webdriver.ChromeService(shutil.which('chromedriver'))
         cls.browser = webdriver.Chrome(service=service, options=options)
         cls.addClassCleanup(cls.browser.quit)
         cls.browser.set_script_timeout(2 * LONGEST_WAIT_SECONDS)
@@ -129,9 +123,3 @@ class Browser(unittest.TestCase):
     def assert_nothing_taken(self):
         self.assertEqual([], self.browser.execute_script(FOREIGN_ELEMENTS))
         self.assertIsNone(self.browser.execute_script('return window.taken'))
-
-
-def main():
-    if not webdriver and sys.executable != SYSTEM_PYTHON and os.path.exists(SYSTEM_PYTHON):
-        os.execv(SYSTEM_PYTHON, [SYSTEM_PYTHON, *sys.argv])
-    harness.main()

@@ -151,6 +151,7 @@ class DeploymentCase(unittest.TestCase):
     """Has three hosts, whose servers are not started yet."""
 
     host_count = 3
+    has_real_timeouts = True
 
     def setUp(self):
         stack = contextlib.ExitStack()

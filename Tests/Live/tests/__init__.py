@@ -1,1 +1,1 @@
-"""Tests/Live/run runs each of these files in a process of its own. None imports another."""
+"""The live tests, which pytest runs. No file imports another."""

@@ -28,13 +28,12 @@ examples:
 import argparse
 import collections
 import random
-import signal
 import sys
 import time
 import unittest
 from collections.abc import Iterator
 
-import harness
+from campaigns import cases
 from campaigns.chart.run import Run
 
 
@@ -60,19 +59,7 @@ def main() -> None:
                         help="of the first run; the following runs count up")
     parser.add_argument("--minutes", type=float, default=60, help="start new runs for this long (60)")
     options = parser.parse_args()
-    signal.signal(signal.SIGALRM, harness.too_long)
-    harness.LONGEST_TEST_SECONDS = 3600
     totals: collections.Counter[str] = collections.Counter()
-    result = harness.LineResult()
-
-    def interrupt(*_: object) -> None:
-        """Fails the current run, which lets it clean up."""
-        result.stop()
-        raise SystemExit("interrupted")
-
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, interrupt)
-    Series(options.seed, 60 * options.minutes, totals).run(result)
+    passed = cases.run(Series(options.seed, 60 * options.minutes, totals), seconds=3600)
     print(", ".join(f"{count} {what}" for what, count in sorted(totals.items())))
-    print(f"{result.passed} passed, {result.failed} failed, {result.omitted} skipped", flush=True)
-    sys.exit(1 if result.failed else 0)
+    sys.exit(0 if passed else 1)

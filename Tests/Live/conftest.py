@@ -1,0 +1,74 @@
+"""Options, markers, isolation and logs for pytest."""
+
+import contextlib
+import os
+import signal
+import unittest
+from unittest import mock
+
+import pytest
+
+import groups
+import harness
+from harness.private_network import private_network
+
+# A file can set its own TIME_LIMIT_SECONDS.
+TIME_LIMIT_SECONDS = 600
+CPU_AT_START = pytest.StashKey()
+
+
+def pytest_addoption(parser):
+    parser.addoption("--server", help="the server's command, with {cfg} for its zoo.cfg, or `apache`")
+    parser.addoption("--tls", action="store_true", help="connect clients over TLS")
+    parser.addoption("--extensions", choices=harness.options.EXTENSION_MODES, help="Keeper's extensions (on)")
+
+
+def pytest_configure(config):
+    os.environ.update(harness.options.variables(*map(config.getoption, ("server", "tls", "extensions"))))
+    for name, meaning in groups.MARKERS.items():
+        config.addinivalue_line("markers", f"{name}: {meaning}")
+
+
+def pytest_itemcollected(item):
+    for name in groups.markers(item.path.stem, item.cls, item.name):
+        item.add_marker(name)
+
+
+@pytest.fixture(autouse=True, scope="module")
+def isolation(request):
+    """Gives each file its own environment and, for root, its own network. Others rely on `harness.free_port`."""
+    program = harness.command_line(harness.server_template(), "")[0]
+    if os.sep in program and not os.path.exists(program):
+        pytest.exit(f"there is no {program}; run Scripts/build --build-tests first")
+    with mock.patch.dict(os.environ), contextlib.ExitStack() as stack:
+        if not getattr(request.module, "DOWNLOADS", False):
+            with contextlib.suppress(unittest.SkipTest):
+                stack.enter_context(private_network())
+        yield
+        harness.stop_all()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_setup(item):
+    item.stash[CPU_AT_START] = sum(os.times()[:4])
+    harness.limit_time(getattr(item.module, "TIME_LIMIT_SECONDS", TIME_LIMIT_SECONDS))
+    harness.stopped_logs.clear()
+    return (yield)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_teardown(item):
+    try:
+        return (yield)
+    finally:
+        signal.alarm(0)
+        # A process counts when it has ended, so a class's last test also has the time of its shared servers.
+        item.user_properties.append(("cpu_seconds", round(sum(os.times()[:4]) - item.stash[CPU_AT_START], 2)))
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_makereport():
+    report = yield
+    if report.failed:
+        report.sections.append(("server logs", harness.log_tails()))
+    return report

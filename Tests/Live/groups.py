@@ -1,0 +1,52 @@
+"""The markers of the live tests: each file's group, the tests with real timeouts, and the set that CI runs."""
+
+import fnmatch
+
+# Files are named without `test_`.
+GROUPS = {
+    "clients": """backlogs bursts c_client_suite clickhouse cshell differential edges expiry holders hostile_clients
+        javashell kazoo kazoo_suite long_steps memory_budget memory_limit next_release recipes service_faults tenants
+        uploads wire zkcli""",
+    "ensembles": """campaign_interrupts disk ensemble ensemble_faults ensemble_mixed ensemble_modes guarantees health
+        histories interop large_and_slow large_site lost_data membership mixed_bulk_load mixed_checker observers
+        reconfig releases repair roundtrip short_campaigns smoke torture_checkers torture_clients""",
+    "tls": """certificate_commands certificate_files chains exposure init init_clients lifecycle member_security
+        tls_clients tls_records""",
+    "kerberos": "kerberos kerberos_members login_files",
+    "tools": """audit aviary_cshell bench command_line configurations doctor doctor_healthy emergencies jobs locks
+        operations previews process recovery_tools restore shell shell_editor tools transfer tree""",
+    "console": "console console_* http_limits monitoring prometheus",
+    "chart": "chart container kubernetes kubernetes_*",
+    "examples": "example_libraries example_systems examples fault_matrix midonet",
+    "manual": "manual procedures",
+}
+
+# These depend on default or short timeouts, and so does every class with `has_real_timeouts`.
+TIMED = """bursts examples expiry fault_matrix init large_and_slow large_site locks.Failures long_steps manual.Pages
+    midonet mixed_bulk_load releases.Recordings* service_faults short_campaigns tenants"""
+
+CI = """*"""
+
+MARKERS = {
+    **dict.fromkeys(GROUPS, "a group of live tests"),
+    "live": "is in Tests/Live",
+    "timed": "has real timeouts, and must not run beside JVMs, browsers or compilers",
+    "ci": "runs on every change",
+}
+
+
+def matches(name, patterns):
+    """Whether a pattern names the file, the class or the test of `file.Class.test`."""
+    return any(fnmatch.fnmatchcase(f"{name}.", f"{pattern}.*") for pattern in patterns.split())
+
+
+def markers(file, case, test):
+    name = f"{file.removeprefix('test_')}.{case.__name__ if case else ''}.{test}"
+    found = [group for group, patterns in GROUPS.items() if matches(name, patterns)]
+    if not found:
+        raise LookupError(f"add {file} to a group in {__file__}")
+    if getattr(case, "has_real_timeouts", False) or matches(name, TIMED):
+        found.append("timed")
+    if matches(name, CI):
+        found.append("ci")
+    return ["live", *found]
