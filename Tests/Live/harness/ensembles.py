@@ -54,14 +54,14 @@ NOT_SERVING = 'This ZooKeeper instance is not currently serving requests'
 class Member(harness.Server):
     """One server of an ensemble."""
 
-    def __init__(self, ensemble, identity, kind, settings):
+    def __init__(self, ensemble, identity, kind, settings, port=None):
         self.identity = identity
         self.kind = kind
         self.mismatches_at_start = 0
         self.forgets_mismatches = False
         directory = ensemble.directory / f'member-{identity}'
         directory.mkdir()
-        super().__init__(settings, directory=directory, port=ensemble.ports.next())
+        super().__init__(settings, directory=directory, port=port or ensemble.ports.next())
         self.become(kind)
         (self.data / 'myid').write_text(f'{identity}\n')
 

@@ -19,22 +19,6 @@ APACHE_CRASH = re.compile(r'OutOfMemoryError|StackOverflowError|SIGSEGV')
 MOST_SECONDS_TO_END = 20.0
 
 
-class ManyPorts:
-    """Ports for more than one block of `ensembles.Ports` has."""
-
-    def __init__(self):
-        self.blocks = [ensembles.Ports()]
-
-    def next(self):
-        if not self.blocks[-1].free:
-            self.blocks.append(ensembles.Ports())
-        return self.blocks[-1].next()
-
-    def give_back(self):
-        for block in self.blocks:
-            block.give_back()
-
-
 class Proxy:
     """The process of peers/proxy.py."""
 
@@ -67,7 +51,7 @@ class TorturedEnsemble(ensembles.Ensemble):
     def __init__(self, kinds, settings=(), directory=None, observers=()):
         self.owned = directory is None
         self.directory = pathlib.Path(directory or harness.tempfile.mkdtemp(prefix='aviary-torture-'))
-        self.ports = ManyPorts()
+        self.ports = ensembles.Ports()
         self.observers = frozenset(observers)
         identities = range(1, len(kinds) + 1)
         own = {n: (self.ports.next(), self.ports.next()) for n in identities}

@@ -22,9 +22,8 @@ class Changing(ensembles.Ensemble):
                       for n, (quorum, election, client) in places.items()}
         first = range(1, len(members) + 1)
         for n, kind in enumerate(kinds, 1):
-            self.ports.free.insert(0, places[n][2])
             known = [f'server.{m}={self.lines[m]}' for m in first if n in first]
-            self.members.append(ensembles.Member(self, n, kind, (*ensembles.SETTINGS, *SETTINGS, *known)))
+            self.members.append(ensembles.Member(self, n, kind, (*ensembles.SETTINGS, *SETTINGS, *known), places[n][2]))
         self.first = self.members[:len(members)]
 
     def start(self):
