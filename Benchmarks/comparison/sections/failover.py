@@ -6,10 +6,10 @@ end every server left must hold every acknowledged write.
 """
 import itertools
 import signal
-import threading
 import time
 
 from harness import rawclient
+from harness.background_writer import BackgroundWriter
 
 from ..servers import Failed
 
@@ -20,32 +20,30 @@ AFTER_SECONDS = {'kill': 8, 'freeze': 20}
 LONGEST_CHECK_SECONDS = 60
 
 
-class Writer(threading.Thread):
+class Writer(BackgroundWriter):
+    interval_seconds = BETWEEN_WRITES_SECONDS
+    retries_on = (OSError,)
+
     def __init__(self, members):
-        super().__init__(daemon=True)
-        self.members, self.acknowledged, self.over = members, [], threading.Event()
+        super().__init__()
+        self.members, self.acknowledged = itertools.cycle(members), []
         self.session, self.zxid, self.expired = None, 0, False
         self.base = f'/failover-{time.time_ns()}'
 
     def path(self, number):
         return f'{self.base}-{number}'
 
-    def run(self):
-        for member in itertools.cycle(self.members):
-            try:
-                self.write_through(member)
-            except rawclient.Refused:
-                self.session, self.expired = None, True
-            except OSError:
-                pass
-            if self.over.wait(BETWEEN_WRITES_SECONDS):
-                return
+    def write(self):
+        try:
+            self.write_through(next(self.members))
+        except rawclient.Refused:
+            self.session, self.expired = None, True
 
     def write_through(self, member):
         client = member.client(session=self.session, last_zxid=self.zxid, limit=1.0)
         self.session = client.session
         with client.socket:
-            while not self.over.is_set():
+            while not self.ending.is_set():
                 reply = client.create(self.path(len(self.acknowledged)), b'x')
                 self.zxid = max(self.zxid, reply.zxid)
                 # That it exists says that the write before the cut had landed.
@@ -53,10 +51,6 @@ class Writer(threading.Thread):
                     return
                 self.acknowledged.append(time.monotonic())
                 time.sleep(BETWEEN_WRITES_SECONDS)
-
-    def stop(self):
-        self.over.set()
-        self.join(5)
 
     def gap(self, fault_at):
         pairs = zip(self.acknowledged, self.acknowledged[1:])

@@ -1,10 +1,10 @@
 """The longest time that a pinging client waits while the server has something large to do."""
 import signal
 import subprocess
-import threading
 import time
 
 from harness import rawclient
+from harness.background_writer import BackgroundWriter
 
 from ..load import complaint, outcome
 from .storage import HEAP, LONGEST_SNAPSHOT_SECONDS, OFTEN, Stored
@@ -41,24 +41,21 @@ class Pinger:
         return outcome(subprocess.CompletedProcess([], self.process.returncode, *said))
 
 
-class Writer(threading.Thread):
+class Writer(BackgroundWriter):
     """A write of a KiB now and then, so that the log grows and a snapshot becomes due."""
 
+    interval_seconds = BETWEEN_WRITES_SECONDS
+
     def __init__(self, ensemble):
-        super().__init__(daemon=True)
+        super().__init__()
         self.client = ensemble.members[0].client(limit=60)
         self.client.create('/written')
-        self.over = threading.Event()
-        self.written = 0
 
-    def run(self):
-        while not self.over.wait(BETWEEN_WRITES_SECONDS):
-            self.client.call(rawclient.SET_DATA, rawclient.set_record('/written', bytes(1024)))
-            self.written += 1
+    def write(self):
+        self.client.call(rawclient.SET_DATA, rawclient.set_record('/written', bytes(1024)))
 
     def stop(self):
-        self.over.set()
-        self.join()
+        super().stop()
         self.client.close_session()
 
 

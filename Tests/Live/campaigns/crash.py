@@ -13,11 +13,11 @@ import collections
 import random
 import shutil
 import sys
-import threading
 import time
 
 import harness
 from harness import rawclient
+from harness.background_writer import BackgroundWriter
 
 DEPTH = 8
 MOST_NODES = 200
@@ -95,11 +95,13 @@ class Subtree:
         return lines
 
 
-class Writer(threading.Thread):
+class Writer(BackgroundWriter):
     """Writes until its connection breaks."""
 
+    ends_on = (OSError,)
+
     def __init__(self, server, number, seed):
-        super().__init__(daemon=True)
+        super().__init__()
         self.server = server
         self.path = f'/crash/{number}'
         self.random = random.Random(f'{seed} {number}')
@@ -111,27 +113,11 @@ class Writer(threading.Thread):
         self.created = 0
         self.answers = 0
         self.last_zxid = 0
-        self.fault = None
 
-    def successor(self):
-        """A writer that goes on where this one was interrupted."""
-        other = Writer(self.server, 0, self.random.random())
-        other.path, other.client, other.session = self.path, self.client, self.session
-        other.acknowledged, other.expected = self.acknowledged, self.expected
-        other.created, other.last_zxid = self.created, self.last_zxid
-        return other
-
-    def run(self):
-        try:
+    def write(self):
+        if len(self.in_flight) <= DEPTH // 2:
             self.fill()
-            while True:
-                self.acknowledge(self.client.receive())
-                if len(self.in_flight) <= DEPTH // 2:
-                    self.fill()
-        except OSError:
-            return
-        except Exception as fault:
-            self.fault = f'{self.path}: {type(fault).__name__}: {fault}'
+        self.acknowledge(self.client.receive())
 
     def fill(self):
         requests = b''
@@ -278,6 +264,7 @@ class CrashTest:
         """Loads, kills and checks the server; false when the test is over."""
         load = self.random.uniform(0.05, 1.0)
         for writer in self.writers:
+            writer.answers = 0
             writer.start()
         at_snapshot = number % 3 == 0
         began = time.monotonic()
@@ -289,7 +276,7 @@ class CrashTest:
         self.server.kill()
         load = time.monotonic() - began
         for writer in self.writers:
-            writer.join(30)
+            writer.thread.join(30)
             writer.client.abandon()
         answers = sum(writer.answers for writer in self.writers)
         self.acknowledged += answers
@@ -315,7 +302,7 @@ class CrashTest:
             self.lost.append(f'the server ended by itself with code {self.server.process.returncode}\n'
                              + self.server.log_tail())
         self.lost += [f'{writer.path}: its connection ended before the kill' for writer in self.writers
-                      if not writer.is_alive() and not writer.fault]
+                      if not writer.thread.is_alive() and not writer.fault]
 
     def wait_for_snapshot(self):
         """Waits until the server begins a snapshot, and then for a moment at random."""
@@ -335,12 +322,11 @@ class CrashTest:
         self.checked = 0
         for writer in self.writers:
             if writer.fault:
-                self.lost.append(writer.fault)
+                self.lost.append(f'{writer.path}: {writer.fault}')
             if not self.reattach(writer):
                 continue
             self.lost += [f'{writer.path}: {line}' for line in writer.lost()]
             self.checked += len(writer.expected.nodes)
-        self.writers = [writer.successor() for writer in self.writers]
         self.check_zxid()
 
     def reattach(self, writer):

@@ -1,5 +1,6 @@
 """A base class for tests in which clients must not notice what happens to members."""
 
+import contextlib
 import unittest
 
 import harness
@@ -36,13 +37,13 @@ class GoesOn(unittest.TestCase):
         writers.start()
 
     def assert_agreed_while_held(self, ensemble, holders):
-        for holder in holders:
-            holder.pause()
-        self.assert_agreed(ensemble)
-        lost = [line for member in ensemble.running for holder in holders for line in holder.losses(member)]
+        with contextlib.ExitStack() as stack:
+            for holder in holders:
+                stack.enter_context(holder.paused())
+                holder.creates_left = ensemble_clients.CREATES_IN_A_ROW
+            self.assert_agreed(ensemble)
+            lost = [line for member in ensemble.running for holder in holders for line in holder.losses(member)]
         self.assertEqual([], lost)
-        for holder in holders:
-            holder.go_on()
 
     def assert_agreed(self, ensemble):
         self.assertEqual([], ensemble.disagreements()[:20])

@@ -9,6 +9,7 @@ from kazoo.client import KazooClient, KazooState
 
 import harness
 from harness import ensembles, rawclient, roundtrip
+from harness.background_writer import BackgroundWriter
 
 KAZOO_TIMEOUT_SECONDS = 40.0
 BETWEEN_BATCHES_SECONDS = 0.1
@@ -126,24 +127,20 @@ class Writers:
                 for writer in self.all for line in writer.lost(tree)]
 
 
-class Holder:
+class Holder(BackgroundWriter):
     """A program that holds a lock and an ephemeral node, and writes with every breath. Another waits
     for the lock and must not get it."""
 
     def __init__(self, hosts, number):
+        super().__init__()
         self.number = number
         self.states = []
         self.created = []
         self.creates_left = CREATES_IN_A_ROW
         self.updates = 0
         self.version = 0
-        self.uncertain = 0
-        self.fault = None
+        self.attempts = 0
         self.robbed = False
-        self.ending = threading.Event()
-        self.may_write = threading.Event()
-        self.may_write.set()
-        self.rests = threading.Event()
         self.client = self.connect(hosts)
         self.client.add_listener(self.states.append)
         self.session = self.client.client_id[0]
@@ -155,9 +152,9 @@ class Holder:
         self.rival_session = self.rival.client_id[0]
         self.rival_states = []
         self.rival.add_listener(self.rival_states.append)
-        self.threads = [threading.Thread(target=work, daemon=True) for work in (self.write, self.compete)]
-        for thread in self.threads:
-            thread.start()
+        self.rival_thread = threading.Thread(target=self.compete, daemon=True)
+        self.rival_thread.start()
+        self.start()
 
     @staticmethod
     def connect(hosts):
@@ -168,28 +165,18 @@ class Holder:
         return client
 
     def write(self):
-        count = 0
-        while not self.ending.is_set():
-            if not self.may_write.is_set():
-                self.rests.set()
-                self.may_write.wait()
-                continue
-            count += 1
-            try:
-                if self.creates_left:
-                    self.client.create(f'{WRITTEN}/{self.number}/{count}', b'%d' % count)
-                    self.created.append(count)
-                    self.creates_left -= 1
-                    self.ending.wait(BETWEEN_WRITES_SECONDS)
-                else:
-                    self.update(count)
-                    self.ending.wait(BETWEEN_UPDATES_SECONDS)
-            except UNCERTAIN:
-                self.uncertain += 1
-                self.ending.wait(0.05)
-            except Exception as fault:
-                self.fault = f'{type(fault).__name__}: {fault}'
-                return
+        self.attempts += 1
+        try:
+            if self.creates_left:
+                self.client.create(f'{WRITTEN}/{self.number}/{self.attempts}', b'%d' % self.attempts)
+                self.created.append(self.attempts)
+                self.creates_left -= 1
+                self.ending.wait(BETWEEN_WRITES_SECONDS)
+            else:
+                self.update(self.attempts)
+                self.ending.wait(BETWEEN_UPDATES_SECONDS)
+        except UNCERTAIN:
+            self.ending.wait(0.05)
 
     def update(self, count):
         """A version that does not rise shows that an earlier update was lost."""
@@ -209,22 +196,12 @@ class Holder:
             if not self.ending.is_set():
                 self.fault = f'rival: {type(fault).__name__}: {fault}'
 
-    def pause(self):
-        """Returns when it has written for now."""
-        self.rests.clear()
-        self.may_write.clear()
-        harness.wait_until(lambda: self.rests.is_set() or self.fault, ensembles.LONGEST_WAIT_SECONDS,
-                           f'that holder {self.number} rests')
-
-    def go_on(self):
-        self.creates_left = CREATES_IN_A_ROW
-        self.may_write.set()
+    def written(self):
+        return len(self.created) + self.updates
 
     def wait_for_more(self, count=20):
-        goal = len(self.created) + self.updates + count
         self.creates_left = CREATES_IN_A_ROW
-        harness.wait_until(lambda: len(self.created) + self.updates >= goal or self.fault,
-                           ensembles.LONGEST_WAIT_SECONDS, f'that holder {self.number} writes')
+        super().wait_for_more(count)
 
     def complaints(self):
         """What it noticed but for reconnects. Kazoo tells no session while it has no connection."""
@@ -264,13 +241,11 @@ class Holder:
         return [f'member {member.identity} ({member.kind}), holder {self.number}: {line}' for line in lines]
 
     def stop(self):
-        self.ending.set()
-        self.may_write.set()
-        self.threads[0].join(30)
+        super().stop()
         for client in (self.client, self.rival):
             client.stop()
             client.close()
-        self.threads[1].join(30)
+        self.rival_thread.join(30)
 
 
 def prepare_holders(ensemble):

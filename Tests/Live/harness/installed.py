@@ -14,10 +14,10 @@ import shutil
 import socket
 import ssl
 import subprocess
-import threading
 
 import harness
 from harness import manual, process_faults, rawclient
+from harness.background_writer import BackgroundWriter
 from harness.deployment import WAIT_SECONDS, DeploymentCase, Host, wait
 from harness.marks import needs_kazoo
 
@@ -125,23 +125,22 @@ class Machine(Host):
         return {(address, int(port, 16)) for address, port in re.findall(r"(?m)^ *\d+: (\w+):(\w+) \S+ 0A ", text)}
 
 
-class Writer(threading.Thread):
+class Writer(BackgroundWriter):
     """An application that holds a lock in one session, and creates nodes."""
 
+    interval_seconds = 0.05
+
     def __init__(self, client):
-        super().__init__(daemon=True)
+        super().__init__()
         self.client = client
         self.session = client.client_id[0]
         self.lock = client.Lock("/app/lock")
         self.lock.acquire()
         self.acknowledged = []
-        self.ending = threading.Event()
-        self.pause = threading.Lock()
 
-    def run(self):
-        while not self.ending.wait(0.05):
-            with self.pause, contextlib.suppress(ConnectionLoss):
-                self.acknowledged.append(self.client.create("/app/n", sequence=True).removeprefix("/app/"))
+    def write(self):
+        with contextlib.suppress(ConnectionLoss):
+            self.acknowledged.append(self.client.create("/app/n", sequence=True).removeprefix("/app/"))
 
 
 @needs_kazoo
@@ -262,8 +261,7 @@ class InstalledCase(DeploymentCase):
     def assert_nothing_lost(self):
         """At every member, on a new connection."""
         writer = self.writer
-        count = len(writer.acknowledged)
-        wait(lambda: len(writer.acknowledged) > count, "another write")
+        writer.wait_for_more(1)
         self.assertEqual(writer.session, writer.client.client_id[0])
         acknowledged = set(writer.acknowledged)
         for host in self.hosts:

@@ -3,10 +3,10 @@ that end by themselves, and writers that a kill interrupts."""
 import collections
 import itertools
 import struct
-import threading
 
 import harness
 from harness import history, rawclient
+from harness.background_writer import BackgroundWriter
 from harness.rawclient import CHECK, CREATE, DELETE, EPHEMERAL, GET_CHILDREN2, GET_DATA, MULTI, SEQUENCE, SET_DATA
 
 GET_ACL, SET_ACL, CREATE2, CREATE_CONTAINER, CREATE_TTL = 6, 7, 15, 19, 21
@@ -323,14 +323,16 @@ def stat_differences(name, wanted, stat):
             if value is not None and stat[key] != value]
 
 
-class Writer:
+class Writer(BackgroundWriter):
     """A session that goes on from server to server, an ephemeral node of its own, and a thread that
     writes until its connection breaks."""
 
     DEPTH = 8
+    ends_on = (OSError,)
     kept_milliseconds = KEPT_MILLISECONDS
 
     def __init__(self, server, number):
+        super().__init__()
         self.path = f'{LIVE}/{number}'
         self.client = super_client(server, timeout_milliseconds=self.kept_milliseconds)
         done(self.client.create(self.path))
@@ -341,25 +343,11 @@ class Writer:
         self.zxids = {0: created.zxid}
         self.sent = 0
         self.last_zxid = created.zxid
-        self.fault = None
-        self.thread = None
 
     def attach(self, server):
         """Fails if the server has not seen the last zxid that this client was told."""
         self.client = server.client(timeout_milliseconds=self.kept_milliseconds, session=self.session,
                                     last_zxid=self.last_zxid)
-
-    def start(self):
-        self.thread = threading.Thread(target=self.run, daemon=True)
-        self.thread.start()
-
-    def run(self):
-        try:
-            self.write()
-        except OSError:
-            return
-        except Exception as fault:
-            self.fault = f'{type(fault).__name__}: {fault}'
 
     def pace(self):
         """Called before each batch of requests."""

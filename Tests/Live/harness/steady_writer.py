@@ -1,11 +1,10 @@
 """A client that keeps creating nodes, through whichever member accepts them, and records which were
 acknowledged. Members may end at any time, and a new history may begin without its nodes."""
 import itertools
-import threading
 import time
 
-import harness
 from harness import rawclient
+from harness.background_writer import BackgroundWriter
 
 SYNC = 9
 BURSTS_PER_CONNECTION = 10
@@ -16,33 +15,23 @@ BETWEEN_ATTEMPTS_SECONDS = 0.02
 REPLY_TIMEOUT_SECONDS = 5.0
 
 
-class SteadyWriter(threading.Thread):
+class SteadyWriter(BackgroundWriter):
 
     def __init__(self, members, number=0):
-        super().__init__(daemon=True)
+        super().__init__()
         self.path = f'/steady-{number}'
         # Writers with different numbers begin at different members.
         first = number % len(members)
-        self.members = [*members[first:], *members[:first]]
+        self.members = itertools.cycle([*members[first:], *members[:first]])
         self.count = 0
         # By the name of the node: when the reply came, and its zxid.
         self.acknowledged = {}
-        self.may_write = threading.Event()
-        self.may_write.set()
-        self.is_paused = threading.Event()
-        self.ending = threading.Event()
 
-    def run(self):
-        for member in itertools.cycle(self.members):
-            if not self.may_write.is_set():
-                self.is_paused.set()
-                self.may_write.wait()
-            if self.ending.is_set():
-                return
-            try:
-                self.write_through(member)
-            except (OSError, rawclient.Refused):
-                self.ending.wait(BETWEEN_ATTEMPTS_SECONDS)
+    def write(self):
+        try:
+            self.write_through(next(self.members))
+        except (OSError, rawclient.Refused):
+            self.ending.wait(BETWEEN_ATTEMPTS_SECONDS)
 
     def write_through(self, member):
         if not member.is_running:
@@ -72,26 +61,6 @@ class SteadyWriter(threading.Thread):
             self.acknowledged[name] = (time.monotonic(), creation.zxid)
         for _ in requests[1:]:
             client.receive()
-
-    def pause(self):
-        """Returns when no write is in flight."""
-        self.is_paused.clear()
-        self.may_write.clear()
-        harness.wait_until(self.is_paused.is_set, 4 * REPLY_TIMEOUT_SECONDS, f'that the writer of {self.path} pauses')
-
-    def resume(self):
-        self.may_write.set()
-
-    def wait_for_more(self, count, seconds):
-        """Waits until `count` more nodes are acknowledged."""
-        goal = len(self.acknowledged) + count
-        harness.wait_until(lambda: len(self.acknowledged) >= goal, seconds, f'that {count} writes succeed')
-
-    def stop(self):
-        self.ending.set()
-        self.may_write.set()
-        if self.is_alive():
-            self.join(4 * REPLY_TIMEOUT_SECONDS)
 
     def missing(self, server):
         """The names of acknowledged nodes that a server doesn't have."""

@@ -5,11 +5,11 @@ import itertools
 import re
 import socket
 import ssl
-import threading
 from collections.abc import Callable
 
 import harness
 from harness import rawclient
+from harness.background_writer import BackgroundWriter
 from harness.kubelet import Kubelet, Pod
 
 WAIT_SECONDS = 120
@@ -22,13 +22,15 @@ def wait(condition: Callable[[], object], what: str) -> None:
     harness.wait_until(condition, WAIT_SECONDS, what)
 
 
-class Workload:
+class Workload(BackgroundWriter):
     """One session that creates nodes through any ready pod, and a check of every server, until `stop`."""
 
-    write_seconds = 0.05
+    retries_on = (OSError,)
+    interval_seconds = 0.05
     watch_seconds = 0.2
 
     def __init__(self, kubelet: Kubelet, name: str, tls: ssl.SSLContext | None = None) -> None:
+        super().__init__()
         self.kubelet, self.name, self.tls = kubelet, name, tls
         self.acknowledged: list[str] = []
         self.sessions: list[tuple[int, bytes]] = []
@@ -37,10 +39,10 @@ class Workload:
         # The uids of the pods that have served.
         self.served: set[str] = set()
         self.last_zxid = 0
-        self.stopping = threading.Event()
-        self.threads = [kubelet.background(self.write)]
+        self.turns, self.numbers = itertools.count(), itertools.count()
+        self.thread = kubelet.background(self.run)
         self.progress()
-        self.threads.append(kubelet.background(self.watch))
+        self.watcher = kubelet.background(self.watch)
 
     def servers(self) -> list[Pod]:
         return [pod for pod in self.kubelet.running() if re.fullmatch(rf"{self.name}-\d+", pod.name)]
@@ -49,15 +51,10 @@ class Workload:
         return pod.address, 3181 if self.tls else 2181
 
     def write(self) -> None:
-        numbers = itertools.count()
-        for turn in itertools.count():
-            if self.stopping.wait(self.write_seconds):
-                return
-            if ready := [pod for pod in self.servers() if pod.is_ready]:
-                with contextlib.suppress(OSError):
-                    self.write_through(ready[turn % len(ready)], numbers)
+        if ready := [pod for pod in self.servers() if pod.is_ready]:
+            self.write_through(ready[next(self.turns) % len(ready)])
 
-    def write_through(self, pod: Pod, numbers: "itertools.count[int]") -> None:
+    def write_through(self, pod: Pod) -> None:
         session = self.sessions[-1] if self.sessions and self.last_zxid else None
         try:
             client = rawclient.RawClient(self.endpoint(pod), SESSION_MILLISECONDS, session, self.last_zxid, 5.0,
@@ -69,12 +66,12 @@ class Workload:
             if session is None:
                 self.sessions.append(client.session)
                 self.last_zxid = client.create("/app").zxid
-            for number in itertools.islice(numbers, 20):
+            for number in itertools.islice(self.numbers, 20):
                 reply = client.create(f"/app/{number}")
                 if reply.error == rawclient.OK:
                     self.acknowledged.append(str(number))
                     self.last_zxid = reply.zxid
-                self.stopping.wait(self.write_seconds)
+                self.ending.wait(self.interval_seconds)
 
     def status(self, pod: Pod) -> dict[str, str]:
         """The fields of `srvr`; none without a quorum."""
@@ -90,7 +87,7 @@ class Workload:
         return next(pod for pod in self.servers() if self.status(pod).get("Mode") == "leader")
 
     def watch(self) -> None:
-        while not self.stopping.wait(self.watch_seconds):
+        while not self.ending.wait(self.watch_seconds):
             leaders = []
             for pod in self.servers():
                 status = self.status(pod)
@@ -106,8 +103,7 @@ class Workload:
                 self.violations.append(f"{[pod.name for pod in leaders]} lead at once")
 
     def progress(self) -> None:
-        goal = len(self.acknowledged) + 5
-        wait(lambda: len(self.acknowledged) >= goal, "that writes succeed")
+        self.wait_for_more(5, WAIT_SECONDS)
 
     def client(self, pod: Pod) -> rawclient.RawClient:
         return rawclient.RawClient(self.endpoint(pod), tls=self.tls, limit=30)
@@ -137,6 +133,5 @@ class Workload:
         return sorted(map(int, re.findall(r"server\.(\d+)=\S+:participant", text)))
 
     def stop(self) -> None:
-        self.stopping.set()
-        for thread in self.threads:
-            thread.join()
+        super().stop()
+        self.watcher.join()

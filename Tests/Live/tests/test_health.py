@@ -112,7 +112,7 @@ def hung(place, directory=LOG):
 def stop_with_history(case, member):
     """Stops a member once it has noted some transactions as committed."""
     wait(lambda: len(case.writer.acknowledged) > 20, "some writes")
-    with case.writer.pause:
+    with case.writer.paused():
         with case.send_word(member, b"srvr") as link:
             zxid = int(link.makefile().read().partition("Zxid: ")[2].split()[0], 16)
         lineage = member.path(DATA) / "version-2/lineage"
@@ -132,8 +132,7 @@ def damage(place, directory, pattern, change):
 def lose_the_only_other_copy(case, leader, damaged, behind):
     """The member with all data is down, one is behind, and the third has lost its log disk."""
     behind.kill()
-    count = len(case.writer.acknowledged)
-    wait(lambda: len(case.writer.acknowledged) > count, "a write that one member lacks")
+    case.writer.wait_for_more(1)
     stop_with_history(case, damaged)
     leader.kill()
     delete(damaged.path(LOG) / "version-2")

@@ -221,8 +221,7 @@ class Lifecycle(LifecycleCase):
 
     def restore_in_place(self):
         """From a backup that is older than two changes of members and the recovery of the quorum."""
-        self.writer.ending.set()
-        self.writer.join()
+        self.writer.stop()
         stop, preview, (restore,), start, check = manual.blocks("backup.md", "Restore a server or an ensemble")
         for host in self.hosts:
             shutil.copytree(self.workstation.path("/backup/today"), host.path("/backup/today"))
@@ -253,7 +252,7 @@ class Lifecycle(LifecycleCase):
     def lose_a_majority(self):
         survivor, *self.lost = self.hosts
         # Writes that only the lost members have are lost, so the application waits for the survivor to have them all.
-        with self.writer.pause:
+        with self.writer.paused():
             self.connect(survivor).close_session()
             for host in self.lost:
                 host.kill()

@@ -12,6 +12,7 @@ import unittest
 
 import harness
 from harness import rawclient
+from harness.background_writer import BackgroundWriter
 from harness.tools import LONGEST_RUN_SECONDS, ToolCase, binary
 
 WRITERS = 16
@@ -233,30 +234,22 @@ class ExitCodes(ToolCase):
             self.assertGreater(len(text.splitlines()), 3)
 
 
-class Writer(threading.Thread):
+class Writer(BackgroundWriter):
     """Changes nodes below a path of its own, and keeps what was acknowledged, with its zxid."""
 
     def __init__(self, server, number):
-        super().__init__(daemon=True)
+        super().__init__()
         self.client = server.client()
         self.random = random.Random(number)
         self.top = f'/w{number}'
         self.done = []
-        self.error = None
-        self.enough = threading.Event()
+        self.known = []
+        self.note(self.client.create(self.top), self.top, b'')
+        path = f'{self.top}/ephemeral'
+        self.note(self.client.create(path, b'e', rawclient.EPHEMERAL), path, b'e')
 
-    def run(self):
-        try:
-            self.note(self.client.create(self.top), self.top, b'')
-            path = f'{self.top}/ephemeral'
-            self.note(self.client.create(path, b'e', rawclient.EPHEMERAL), path, b'e')
-            known = []
-            while not self.enough.is_set():
-                self.change(known)
-        except Exception as error:
-            self.error = error
-
-    def change(self, known):
+    def write(self):
+        known = self.known
         data = self.random.randbytes(self.random.randrange(60))
         kind = self.random.randrange(5)
         if kind < 2 or not known:
@@ -296,10 +289,8 @@ class Backups(ToolCase):
     def stop(self, writers):
         """Ends the writers; returns all that they changed, by zxid."""
         for writer in writers:
-            writer.enough.set()
-        for writer in writers:
-            writer.join(30)
-            self.assertIsNone(writer.error)
+            writer.stop()
+            self.assertIsNone(writer.fault)
         return sorted(change for writer in writers for change in writer.done)
 
     @staticmethod

@@ -22,7 +22,7 @@ BROKEN = "broken"
 
 
 class PacedWorkload(Workload):
-    write_seconds = 0.25
+    interval_seconds = 0.25
     watch_seconds = 0.5
 
 

@@ -89,14 +89,13 @@ class Run:
     def end_all(self):
         """Kills all members at once, after those that serve have all writes."""
         self.write_some()
-        self.writer.pause()
-        for identity in self.out:
-            self.ensemble[identity].kill()
-        self.ensemble.wait_until_in_step()
-        self.note(f'{len(self.writer.acknowledged)} writes acknowledged, up to '
-                  f'{self.ensemble.leader().zxid():#x}; all members killed')
-        self.ensemble.kill_all()
-        self.writer.resume()
+        with self.writer.paused():
+            for identity in self.out:
+                self.ensemble[identity].kill()
+            self.ensemble.wait_until_in_step()
+            self.note(f'{len(self.writer.acknowledged)} writes acknowledged, up to '
+                      f'{self.ensemble.leader().zxid():#x}; all members killed')
+            self.ensemble.kill_all()
 
     def write_some(self):
         self.writer.wait_for_more(SOME_WRITES, LONGEST_WAIT_SECONDS)
