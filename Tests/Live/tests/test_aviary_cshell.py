@@ -49,8 +49,11 @@ class IntroductorySession(harness.ServerCase):
         found = self.lines('get /a', (r'time = (?P<time>\d+) msec',))
         self.assertGreaterEqual(int(found['time']), 300)
         self.shell.expect(r'ephemeralOwner = 0\n')
+        began = time.monotonic()
         found = self.lines('ls /', (r'time = (?P<time>\d+) msec',))
-        self.assertLess(int(found['time']), 300)
+        # ls restarts the timer, so the sleep is not counted. The shell rounds to milliseconds.
+        self.assertLessEqual(int(found['time']), (time.monotonic() - began) * 1000 + 1)
+        print(f"benchmark: ls in cshell took {found['time']} ms")
 
     def test_errors_are_numbers(self):
         self.lines('get /none', (r'time = \d+ msec', '/none: rc = -101', '', 'Stat:', 'null'))

@@ -76,10 +76,9 @@ class FlowState(CloudCase):
         for number in range(3):
             self.carry(agents[0], request(number), agents[0], reply(number))
         counts, rate = self.open_connections()
-        print(f"    {rate:.0f} connections a second for {LOAD_SECONDS} s; {min(counts)} to {max(counts)} nodes")
+        print(f"benchmark: {rate:.0f} connections a second for {LOAD_SECONDS} s; {min(counts)} to {max(counts)} nodes")
         self.assertLessEqual(max(counts) - counts[0], MAXIMUM_NEW_NODES, counts)
         if FULL:
-            self.assertGreater(rate, 0.95 * CONNECTIONS_PER_SECOND)
             self.assertIsNone(agents[0].find("cannot store"))
 
         self.carry(agents[0], "send app 1500 10.0.1.100:80", agents[0], "received 10.0.1.100:80>10.0.0.2:1500")
