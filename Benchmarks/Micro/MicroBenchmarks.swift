@@ -78,7 +78,8 @@ struct MicroBenchmarks: ParsableCommand {
         let isOver = result.allocations > result.allocationLimit
         print(
             result.name.padded(to: 30), String(format: "%11.3f", result.allocations),
-            String(format: "%7.3f", result.allocationLimit), time, isOver ? "  more than it may" : "")
+            String(format: "%7.3f", result.allocationLimit), time,
+            isOver ? "  more than it may" : "")
     }
 }
 

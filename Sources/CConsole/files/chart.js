@@ -1,8 +1,12 @@
+// @ts-check
 import {h} from '/console/dom.js';
+
+/** @typedef {{at: number, value: number}} Point */
 
 /** Samples come each second. The line breaks where they are further apart. */
 const longestStepMilliseconds = 1900;
 
+/** @type {(tag: string, attributes: Record<string, string>, ...children: Element[]) => SVGElement} */
 function svg(tag, attributes, ...children) {
     const element = document.createElementNS('http://www.w3.org/2000/svg', tag);
     for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value);
@@ -10,14 +14,22 @@ function svg(tag, attributes, ...children) {
     return element;
 }
 
-/** The top of the value axis: a round number whose half is whole. */
+/**
+ * The top of the value axis: a round number whose half is whole.
+ * @param {Point[]} points
+ */
 function axisMaximum(points) {
     const highest = Math.max(2, ...points.map(({value}) => value));
     const unit = 10 ** Math.floor(Math.log10(highest));
-    return [1, 2, 4, 6, 8, 10].map((factor) => factor * unit).find((top) => top >= highest);
+    return [1, 2, 4, 6, 8].map((factor) => factor * unit).find((top) => top >= highest) ?? 10 * unit;
 }
 
-/** A line through the points `{at, value}` of the last `seconds`, without axes. */
+/**
+ * A line through the points of the last `seconds`, without axes.
+ * @param {Point[]} points
+ * @param {number} seconds
+ * @param {string} label
+ */
 export function sparkline(points, seconds, label) {
     const [now, top] = [Date.now(), axisMaximum(points)];
     const steps = points.map(({at, value}, index) => {
@@ -28,9 +40,15 @@ export function sparkline(points, seconds, label) {
         'aria-label': label}, svg('path', {d: steps.join('')}));
 }
 
-/** The same with axes. Time without samples stays blank. */
+/**
+ * The same with axes. Time without samples stays blank.
+ * @param {Point[]} points
+ * @param {number} seconds
+ * @param {string} label
+ */
 export function chart(points, seconds, label) {
     const top = axisMaximum(points);
+    /** @type {(name: string, labels: string[]) => HTMLElement} */
     const axis = (name, labels) => h('div', {class: name}, labels.map((text) => h('span', {}, text)));
     return h('div', {class: 'chart'},
         axis('values', [top, top / 2, 0].map((value) => value.toLocaleString('en'))),
