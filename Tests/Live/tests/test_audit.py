@@ -65,7 +65,7 @@ class Failover(unittest.TestCase):
         counts = collections.Counter(line["znode"] for line in found() if "taken_over" not in line)
         self.assertEqual({1}, set(counts.values()), "only a line that says so may be a repetition")
 
-    def test_leaders_die(self):
+    def test_writes_are_audited_when_leaders_are_killed(self):
         self.start()
         for number in range(20 if FULL else 4):
             leader = self.ensemble.wait_for_leader()
@@ -73,7 +73,7 @@ class Failover(unittest.TestCase):
             leader.spawn()
             self.ensemble.wait_until_in_step()
 
-    def test_a_follower_dies(self):
+    def test_writes_are_audited_when_a_follower_is_killed(self):
         self.start()
         self.kill_under_writes(self.ensemble.followers()[0], "/app", self.ensemble.members)
 
@@ -85,7 +85,7 @@ class Failover(unittest.TestCase):
         self.kill_under_writes(self.ensemble.leader(), "/app", [self.ensemble[2]])
         self.assertEqual(1, len({member.field("Node count", r"(\d+)") for member in self.ensemble.running}))
 
-    def test_the_leader_writes_what_a_full_disk_drops(self):
+    def test_the_leader_logs_a_line_that_a_followers_full_disk_drops(self):
         self.start()
         follower = self.ensemble.followers()[0]
         (follower.directory / "link").symlink_to("/dev/full")
@@ -116,7 +116,7 @@ class Lines(harness.ServerCase):
         harness.wait_until(lambda: len(results(self.server, self.path)) == 2)
         self.assertEqual(("delete", "success"), results(self.server, self.path)[1])
 
-    def test_a_name_does_not_pass_for_another_user(self):
+    def test_unverified_user_names_are_marked_or_escaped(self):
         for number, (name, shown) in enumerate({"super": "unverified:super", "CN=a,super": r"CN\x3da\x2csuper",
                                                 "a\x9b\x85": r"a\x9b\x85"}.items()):
             client, path = self.server.client(), f"{self.path}{number}"
@@ -125,12 +125,12 @@ class Lines(harness.ServerCase):
             found = harness.wait_until(lambda p=path: [line for line in lines(self.server) if line.get("znode") == p])
             self.assertEqual(f"{shown},127.0.0.1", found[0]["user"])
 
-    def test_a_renamed_file_is_begun_again(self):
+    def test_a_renamed_audit_log_is_recreated(self):
         (self.server.directory / "audit.log").rename(self.server.directory / "rotated")
         self.server.client().create(self.path)
         harness.wait_until(lambda: results(self.server, self.path, "audit.log"))
 
-    def test_the_servers_log_has_tabs_at_any_level(self):
+    def test_audit_lines_reach_the_server_log_with_tabs_even_at_level_error(self):
         server = harness.Server(AUDIT[:1], harness.DEFAULT + " --log-level error")
         self.addCleanup(server.stop)
         server.start().client().create("/app")

@@ -28,10 +28,10 @@ class Interrupts(unittest.TestCase):
         self.assertIn("interrupted", campaign.stdout, campaign.stderr)
         self.assertEqual(campaign.returncode, 130, campaign.stderr)
 
-    def test_histories(self):
+    def test_an_interrupted_histories_campaign_exits_with_130(self):
         self.assert_exits_with_130("histories", "--nodes", "100")
 
-    def test_mixed(self):
+    def test_an_interrupted_mixed_campaign_exits_with_130(self):
         self.assert_exits_with_130("mixed", "--only", "aviary,aviary,aviary")
 
 

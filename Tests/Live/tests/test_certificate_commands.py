@@ -316,7 +316,7 @@ class Growing(DirectoryCase):
         self.assertEqual(['2283', '2183', '8082', '7002', 'localhost:2890:3890;127.0.0.1:2183'],
                          [self.setting(file, key) for key in keys])
 
-    def test_a_standalone_server_gets_no_second(self):
+    def test_init_refuses_to_add_a_server_to_a_standalone_setup(self):
         self.ends(0, 'init', 'single')
         self.ends(2, 'init', 'single', '--servers', '192.0.2.4')
 

@@ -19,7 +19,7 @@ class Files(certificates.CertificateCase):
         self.assertTrue(gets_session(server.secure_port, self.folder.context("client")))
         return server
 
-    def test_a_key_in_a_file_of_its_own(self):
+    def test_a_private_key_in_a_separate_file_is_accepted(self):
         folder = self.folder
         self.assert_serves(*folder.stores("server.crt"))
         folder.join("fullchain.pem", "server.crt")
@@ -30,7 +30,7 @@ class Files(certificates.CertificateCase):
                           "ls", "/", cwd=folder.path)
             self.assertIn("[zookeeper]", done.stdout)
 
-    def test_any_password_or_none(self):
+    def test_a_key_store_may_have_an_empty_or_non_ascii_password(self):
         for password in ("", "Schlüssel 鍵"):
             for cipher in ("AES-256-CBC", "PBE-SHA1-3DES"):
                 with self.subTest(password=password, cipher=cipher):
@@ -38,7 +38,7 @@ class Files(certificates.CertificateCase):
                                         f"-passout 'pass:{password}' -out store.p12")
                     self.assert_serves(*self.folder.stores("store.p12"), f"ssl.keyStore.password={password}")
 
-    def test_a_ca_in_any_format(self):
+    def test_a_ca_is_read_from_der_pkcs7_and_concatenated_pem(self):
         folder = self.folder
         folder.openssl("x509 -in ca.crt -outform der -out ca.cer")
         for form in ("der", "pem"):
@@ -60,7 +60,7 @@ class Files(certificates.CertificateCase):
         harness.wait_until(lambda: "cannot be verified: trustStore.location is not set" in server.log_text())
         self.assertEqual(1, aviary("certificates", "check", server.configuration).returncode)
 
-    def test_expiry_covers_the_ca(self):
+    def test_an_expiring_ca_is_reported(self):
         self.folder.issue("ca", ext=CA, key_of="ca", valid=(-DAY, DAY + 3600))
         server = self.assert_serves(*self.folder.stores())
         self.assertIn("zk_tls_certificate_days_left\t1\n", server.words("mntr"))
@@ -110,7 +110,7 @@ class Handshakes(certificates.CertificateCase):
         harness.wait_until(lambda: "sends a TLS handshake of more than" in server.log_text())
         self.assertIn("zk_auth_failed_count\t1\n", server.words("mntr"))
 
-    def test_the_admin_port_takes_the_superuser_of_the_clients_ca(self):
+    def test_the_admin_port_admits_the_superuser_certified_by_the_client_ca(self):
         folder, port = self.folder, harness.free_port()
         folder.issue("member", folder.issue("members-ca", ext=CA), HOST)
         self.secure_server(
@@ -132,7 +132,7 @@ class Members(certificates.CertificateCase):
         ensemble.start().wait_until_in_step()
         return ensemble
 
-    def test_keys_and_purposes_that_apache_takes(self):
+    def test_members_accept_the_key_types_and_purposes_that_apache_accepts(self):
         folder = self.folder
         folder.issue("p521", "ca", HOST, key=certificates.curve(521))
         folder.issue("ed25519", "ca", HOST, key="ED25519")

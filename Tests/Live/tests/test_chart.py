@@ -77,10 +77,10 @@ class Rendering(unittest.TestCase):
                            command="install")
         self.assertEqual(["quorum"], re.findall(r"WARNING: tls\.(\w+)\.existingSecret", done.stdout), done.stderr)
 
-    def test_a_name_stays_a_string(self):
+    def test_a_numeric_name_is_rendered_as_a_string(self):
         self.assertNotRegex(self.render({"fullnameOverride": "123"}).stdout, r"[nN]ame: 123\n")
 
-    def test_it_needs_no_rights_and_no_custom_resources(self):
+    def test_the_default_chart_renders_no_roles_or_custom_resources(self):
         kinds = set(re.findall(r"^kind: (\w+)", self.render({}).stdout, re.MULTILINE))
         self.assertEqual({"ConfigMap", "Job", "NetworkPolicy", "Pod", "PodDisruptionBudget", "Secret", "Service",
                           "ServiceAccount", "StatefulSet"}, kinds)
@@ -95,7 +95,7 @@ class Rendering(unittest.TestCase):
             self.assertIn(line, text)
         self.assertEqual({"registry.example/aviary@sha256:" + "0" * 64}, set(re.findall(r'image: "(.*)"', text)))
 
-    def test_no_hook_can_lock_a_rollback(self):
+    def test_no_hook_runs_on_rollback(self):
         self.assertNotRegex(self.render({}).stdout, "helm.sh/hook:.*rollback")
 
     def test_parents_of_bitnamis_chart_render_but_mistakes_are_refused(self):

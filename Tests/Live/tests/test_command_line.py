@@ -38,7 +38,7 @@ class Connecting(InitCase):
     def acl(self, path):
         return json.loads(self.shell(0, "export", path).splitlines()[0])["acl"]
 
-    def test_options_variables_and_client_directories(self):
+    def test_commands_connect_with_options_variables_or_a_client_directory(self):
         ca, pem = self.admin / "ca.pem", self.admin / "admin.pem"
         copy = shutil.copytree(self.app, self.folder / "copy")
         self.assertIn(APP, self.whoami("--client-dir", copy))

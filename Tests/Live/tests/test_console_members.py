@@ -25,7 +25,7 @@ class InTheBrowser(browser.Browser):
     def rows(self):
         return {identity: tuple(row) for identity, row in enumerate(self.browser.execute_script(ROWS), 1)}
 
-    def test_an_observer_shows_members_fail(self):
+    def test_the_console_of_an_observer_shows_failed_members_and_lost_quorum(self):
         ensemble, admins = admin.ensemble(4, observers=(4,))
         self.addCleanup(ensemble.stop)
         self.addCleanup(self.check_logs)

@@ -65,7 +65,7 @@ class ByHTTP(unittest.TestCase):
         matches, _, limit = self.search(text='many')
         self.assertEqual((200, 'matches'), (len(matches), limit))
 
-    def test_an_export_is_the_shells_and_can_be_imported(self):
+    def test_an_export_matches_the_shell_export_and_can_be_imported(self):
         exported = self.get('export', BOB, path='/app')
         self.assertCountEqual(shell(self.server, 'export', '/app').splitlines(), exported.splitlines())
         self.client.create('/app/Needle/worker', b'', EPHEMERAL)

@@ -56,7 +56,7 @@ class Image(unittest.TestCase):
             return done and done.returncode == 0 and done.stdout
         return harness.wait_until(status, 60, "that the server is healthy")
 
-    def test_status_has_a_mode_and_finds_the_port(self):
+    def test_status_reports_the_mode_on_a_non_default_port(self):
         container = self.start(ZOO_SERVERS="server.1=localhost:2888:3888;2182", ZOO_CFG_EXTRA="preAllocSize=64")
         self.assertIn("\nMode: standalone\n", self.serving(container))
         self.assertNotEqual(0, container.execute("touch", "/file").returncode)
@@ -67,7 +67,7 @@ class Image(unittest.TestCase):
         self.serving(self.start("sh", "-c", "export ZOO_MY_ID=$((3 + 4)); zkServer.sh start-foreground"))
         self.assertEqual("7\n", (self.volume("/data") / "myid").read_text())
 
-    def test_other_arguments_are_programs_or_commands(self):
+    def test_container_arguments_run_a_program_or_an_aviary_subcommand(self):
         for command, output in ((("cat", "/etc/hosts"), "localhost"), (("config", "--keys"), "dataDir")):
             container = self.start(*command)
             self.assertEqual(0, container.process.wait(30))
@@ -148,7 +148,7 @@ class Image(unittest.TestCase):
                          [metrics.ask(path)[0] for path in ("/livez", "/readyz", "/commands", "/api/state")])
 
     @marks.needs_openssl
-    def test_bitnami_tls_and_passwords(self):
+    def test_bitnami_variables_enable_tls_and_authentication(self):
         folder = certificates.Folder()
         self.addCleanup(shutil.rmtree, folder.path)
         folder.issue("server", folder.issue("ca", ext=certificates.CA), certificates.HOST)

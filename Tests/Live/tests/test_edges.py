@@ -120,7 +120,7 @@ class HardQuotas(unittest.TestCase):
         owner.close_session()
         self.assertEqual([OK] * (self.NODES - 1) + [QUOTA_EXCEEDED], self.errors(*self.creates(self.NODES)))
 
-    def test_a_lowered_limit_holds_from_its_reply_on(self):
+    def test_a_lowered_limit_applies_to_the_next_request(self):
         self.set_quota("-N", self.NODES)
         self.set_quota("-N", 2)
         self.assertEqual([OK, QUOTA_EXCEEDED], self.errors(*self.creates(2)))

@@ -158,14 +158,14 @@ class Exposure(unittest.TestCase):
         for line in lines:
             self.assertIn(line.partition("=")[0] + " has no effect", log)
 
-    def test_sha_3_digests(self):
+    def test_the_superuser_logs_in_with_a_sha3_digest(self):
         for bits in (256, 384, 512):
             digest = base64.b64encode(hashlib.new(f"sha3_{bits}", harness.SUPER_USER.encode()).digest()).decode()
             self.server(f"DigestAuthenticationProvider.digestAlg=SHA3-{bits}",
                         f"DigestAuthenticationProvider.superDigest=super:{digest}").start()
             self.assertTrue(json.loads(self.http.ask("/api/login", headers=SUPERUSER)[2])["superuser"])
 
-    def test_control_sequences_reach_a_pipe_and_no_terminal(self):
+    def test_control_sequences_are_escaped_on_a_terminal_but_not_in_a_pipe(self):
         server = self.server().start()
         text = "\x1b]0;title\x07\x9b2J\x1b[31mred"
         server.client().create("/app", text.encode(), acl=[*rawclient.ANYONE, (31, "digest", f"{text}:x")])

@@ -150,13 +150,13 @@ class PartitionCase(DeploymentCase):
 class Partitions(PartitionCase):
     """The leader or a follower is alone, with or without a backlog on the way to followers."""
 
-    def test_with_ticks_of_500_ms(self):
+    def test_with_ticks_of_500_ms_locks_stay_exclusive_and_reads_fresh(self):
         self.partition_repeatedly(500)
 
-    def test_with_ticks_of_2000_ms(self):
+    def test_with_ticks_of_2000_ms_locks_stay_exclusive_and_reads_fresh(self):
         self.partition_repeatedly(2000)
 
-    def test_with_ticks_of_3000_ms(self):
+    def test_with_ticks_of_3000_ms_locks_stay_exclusive_and_reads_fresh(self):
         self.partition_repeatedly(3000)
 
     @staticmethod
@@ -172,7 +172,7 @@ class FiveMembers(PartitionCase):
 
     host_count = 5
 
-    def test_with_ticks_of_2000_ms(self):
+    def test_with_ticks_of_2000_ms_locks_stay_exclusive_and_reads_fresh(self):
         self.partition_repeatedly(2000)
 
     @staticmethod

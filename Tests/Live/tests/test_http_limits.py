@@ -33,7 +33,7 @@ class Limits(unittest.TestCase):
         connection.sendall(text.encode())
         return connection
 
-    def test_a_visitor_that_reads_nothing_is_not_read_either(self):
+    def test_the_server_stops_reading_from_a_client_that_reads_no_responses(self):
         self.start()
         connection = self.dial()
         connection.settimeout(2)
@@ -55,13 +55,13 @@ class Limits(unittest.TestCase):
             self.dial("GET /li")
         harness.wait_until(lambda: "more than 128 connections" in self.server.log_text())
 
-    def test_a_request_has_a_deadline_as_a_whole(self):
+    def test_a_request_sent_byte_by_byte_times_out(self):
         self.start("admin.idleTimeout=2000")
         connection = self.dial("GET /")
         with self.assertRaises(ConnectionError):
             harness.wait_until(lambda: connection.sendall(b"a"), 30)
 
-    def test_logins_have_a_size_and_do_not_end_the_operators(self):
+    def test_oversized_logins_are_refused_and_a_login_flood_keeps_the_operator_logged_in(self):
         self.start()
         own = self.http.send("login", {"user": "super", "password": "secret"})[2]
         for length, status in {4_000_000: 413, 1000: 400}.items():
@@ -112,7 +112,7 @@ class Limits(unittest.TestCase):
             keys = [line.rpartition(separator)[0] for line in page.splitlines() if not line.startswith("#")]
             self.assertEqual(len(keys), len(set(keys)))
 
-    def test_the_protocol_is_followed(self):
+    def test_unusual_requests_get_the_right_http_status_and_headers(self):
         self.start()
         foreign = "Sec-Fetch-Site: cross-site\r\nSec-Fetch-Mode: navigate\r\n"
         for request, pattern in {

@@ -59,7 +59,7 @@ class Jobs(locks.LockCase):
             wrapper.send_signal(number)
             self.assert_held_until_it_ends(wrapper, worker, 128 + number)
 
-    def test_a_signal_to_the_process_group(self):
+    def test_after_sigterm_to_the_process_group_the_lock_is_held_until_the_job_ends(self):
         wrapper, worker = self.start()
         os.killpg(wrapper.pid, signal.SIGTERM)
         self.assert_held_until_it_ends(wrapper, worker, 128 + signal.SIGTERM)
@@ -82,7 +82,7 @@ class Jobs(locks.LockCase):
         os.write(self.keyboard, b"7\n")
         return self.start(script, prefix=("setsid", "--ctty"), stdin=self.terminal, process_group=None)
 
-    def test_ctrl_c_on_a_terminal(self):
+    def test_after_ctrl_c_the_lock_is_held_until_the_job_ends(self):
         handled = "read status < /dev/tty; trap : INT; sh worker; exit $status"
         for script, status in ((handled, 7), (SCRIPT, -signal.SIGINT)):
             wrapper, worker = self.start_on_terminal(script)
@@ -129,7 +129,7 @@ class Jobs(locks.LockCase):
         self.assertEqual((wrapper.wait(60), state(worker)), (125, None))
         self.assertFalse((self.folder / "signalled").exists())
 
-    def test_the_command_sees_what_it_would_see_alone(self):
+    def test_the_command_inherits_environment_signals_and_descriptors_unchanged(self):
         scripts = [
             r'''X=$'caf\351' "$@" sh -c 'echo "$X$0"' $'\377' ''',
             'env --ignore-signal=CHLD,PIPE --block-signal=USR1 "$@" grep -E "SigIgn|SigBlk" /proc/self/status',
@@ -149,7 +149,7 @@ class Jobs(locks.LockCase):
         self.start("for i in 1 2 3; do (true & echo $! >> orphans); done; sh worker")
         wait_until(lambda: not any(map(state, self.tokens("orphans"))), 60, "that no zombie is left")
 
-    def test_a_path_that_needs_a_login(self):
+    def test_a_protected_path_is_locked_only_with_credentials(self):
         client = self.server.client()
         client.authenticate("digest", "app:secret")
         self.assertEqual(client.create(f"{self.path}-closed", acl=[(31, "auth", "")]).error, rawclient.OK)
@@ -163,7 +163,7 @@ class Jobs(locks.LockCase):
 
 
 class SilentFollower(deployment.DeploymentCase):
-    def test_no_job_ends(self):
+    def test_jobs_survive_when_their_follower_stops_responding(self):
         self.deploy()
         servers = ",".join(host.hosts for host in self.hosts)
         jobs = []

@@ -100,7 +100,7 @@ class Clients(KerberosCase):
         client.create('/kazoo', acl=[make_acl('auth', '', all=True)])
         self.assertEqual([ALICE], [':'.join(entry.id) for entry in client.get_acls('/kazoo')[0]])
 
-    def test_both_shapes_of_the_exchange_end_with_null(self):
+    def test_the_exchange_ends_with_a_null_token_with_or_without_mutual_authentication(self):
         for mutual, rounds in ((False, 2), (True, 3)):
             caller = self.caller(mutual=mutual)
             replies = caller.log_in(self.connect(self.server))
@@ -174,17 +174,17 @@ class Refusals(KerberosCase):
         self.assertEqual(REFUSED, reply)
         self.assertRaises(ConnectionError, client.frame)
 
-    def test_tokens_that_are_no_tickets(self):
+    def test_malformed_tokens_are_refused(self):
         for token in (b'', b'hello', b'\x60' + bytes(700), b'\x60' * 100_000):
             client = self.connect(self.server)
             self.assert_refused(client, gssapi.send(client, token))
 
-    def test_a_token_after_the_end(self):
+    def test_a_token_after_a_completed_login_is_refused(self):
         client = self.connect(self.server)
         self.caller().log_in(client)
         self.assert_refused(client, gssapi.send(client, self.caller().first))
 
-    def test_a_replayed_token_even_after_a_restart(self):
+    def test_a_replayed_token_is_refused_even_after_a_restart(self):
         token = self.caller().first
         self.assertEqual(0, gssapi.send(self.connect(self.server), token)[0])
         self.assertEqual(REFUSED, gssapi.send(self.connect(self.server), token))
@@ -192,7 +192,7 @@ class Refusals(KerberosCase):
         self.assertEqual(REFUSED, gssapi.send(self.connect(self.server), token))
         self.assertIn('Kerberos: Request is a replay', self.server.log_text())
 
-    def test_encryption_another_service_another_name_and_three_components(self):
+    def test_encryption_wrong_services_impersonation_and_three_part_principals_are_refused(self):
         for caller in (self.caller(layer=gssapi.ENCRYPTION), self.caller(service='HTTP/localhost'),
                        self.caller(act_as='bob'), self.caller(act_as='super'), self.caller('a/b/c')):
             client = self.connect(self.server)
@@ -242,12 +242,12 @@ class Identities(KerberosCase):
                                                      self.realm.keytab('alice'), 'whoami'))
             server.stop()
 
-    def test_the_table(self):
+    def test_principals_map_to_the_expected_identities(self):
         self.check_table(None)
 
     @only_in_full
     @needs_apache_39
-    def test_the_same_table_on_apache(self):
+    def test_apache_maps_principals_to_the_same_identities(self):
         from harness.ensembles import APACHE_39_COMMAND
         self.check_table(APACHE_39_COMMAND)
 

@@ -182,7 +182,7 @@ class Members(unittest.TestCase):
             return [member['state'] for member in json.loads(http.ask('/api/ensemble')[2])['members']]
         harness.wait_until(lambda: states() == ['in-sync'] * 3, LONGEST_WAIT_SECONDS, 'that all members report')
 
-    def test_the_keys_that_narrow_and_widen_admission(self):
+    def test_settings_admit_unlisted_hosts_but_only_of_the_same_service_and_realm(self):
         leader = self.ensemble([AVIARY] * 2, 'quorum.auth.kerberos.requireSameService=true',
                                'quorum.auth.kerberos.allowUnlistedHosts=true').start().leader()
         for name, expected in ((principal(7), True), ('HTTP/127.0.0.1', False), ('HTTP/127.0.0.7', False),
@@ -224,14 +224,14 @@ class Members(unittest.TestCase):
         ensemble.wait_until_in_step()
 
     @only_in_full
-    def test_canonical_host_names(self):
+    def test_members_elect_a_leader_with_canonicalized_host_names(self):
         ensemble = self.ensemble([AVIARY] * 3, 'kerberos.canonicalizeHostNames=true',
                                  name=lambda _: 'zookeeper/localhost', written='zookeeper/_HOST').start()
         self.elect_another(ensemble)
 
     @only_in_full
     @needs_apache_39
-    def test_inside_tls_beside_apache(self):
+    def test_a_mixed_ensemble_fails_over_with_kerberos_inside_tls(self):
         ensemble = self.ensemble([AVIARY, APACHE_39, AVIARY], *TLS).start()
         self.elect_another(ensemble).spawn()
         self.assertEqual([], ensemble.disagreements())

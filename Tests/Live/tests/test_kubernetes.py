@@ -118,7 +118,7 @@ class Chart(ChartCase):
             self.assertLessEqual(set(self.workload.acknowledged), self.workload.nodes(pod))
 
     @marks.only_in_full
-    def test_losing_two_pods_all_pods_and_a_volume(self):
+    def test_the_ensemble_recovers_from_losing_two_pods_all_pods_or_a_volume(self):
         self.upgrade(dataLogDir="/bitnami/zookeeper/dataLog", minServerId=10)
         self.start_workload()
         for count in (3, 5):
@@ -182,7 +182,7 @@ class Chart(ChartCase):
 
     @marks.only_in_full
     @marks.needs_apache_39
-    def test_takeover_of_a_standalone_pod(self):
+    def test_a_standalone_apache_pod_is_taken_over_and_scaled_to_three(self):
         self.install_apache(1)
         self.assertIn("only 1 of these pods answer", self.refusal())
         self.take_over(1)
@@ -193,7 +193,7 @@ class Chart(ChartCase):
 
     @marks.only_in_full
     @marks.needs_openssl
-    def test_tls_with_renewal_backup_and_restore(self):
+    def test_a_tls_release_scales_renews_its_certificate_and_restores_a_backup(self):
         folder, hosts = self.encrypt()
         self.kubelet.call("POST", "persistentvolumeclaims", {"metadata": {"name": "backups"}, "spec": {
             "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
@@ -248,7 +248,7 @@ class Chart(ChartCase):
 
     @marks.only_in_full
     @marks.needs_kazoo
-    def test_passwords_from_an_existing_secret(self):
+    def test_passwords_from_an_existing_secret_enable_authentication(self):
         from kazoo.client import KazooClient
 
         self.secret("passwords", {"superuser-password": b"s3cr:et\n", "server-password": b'one,t"w\\o',
@@ -270,7 +270,7 @@ class Chart(ChartCase):
         self.assertIn("quorum.auth.serverRequireSasl=true", settings)
 
     @marks.only_in_full
-    def test_packaged_as_a_subchart_with_monitoring(self):
+    def test_the_chart_installs_as_a_subchart_with_its_dashboard_and_alerts(self):
         for kind in ("ServiceMonitor", "PrometheusRule"):
             plural = kind.lower() + "s"
             self.cluster.call("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", {

@@ -30,14 +30,14 @@ class Voters:
         self.crash(0)
         self.workload.progress()
 
-    def test_growth_with_wait_and_shrinking_during_a_rollout(self):
+    def test_the_ensemble_grows_with_helm_wait_and_shrinks_during_a_rollout(self):
         self.install()
         self.upgrade("--wait", replicaCount=self.count + 2)
         self.assert_healthy(self.count + 2)
         self.upgrade(replicaCount=3, maxClientCnxns=70)
         self.assert_converges(3)
 
-    def test_hooks_in_the_order_of_argo_cd(self):
+    def test_scaling_works_with_hooks_in_the_order_of_argo_cd(self):
         for count in (1, self.count + 2, 3):
             self.run_hook("prepare", "complete", replicaCount=count)
             self.apply()
@@ -48,7 +48,7 @@ class Voters:
                 self.start_audit()
             self.assert_healthy(count)
 
-    def test_a_rollback_to_one_pod_with_other_settings(self):
+    def test_a_rollback_to_one_pod_with_other_settings_converges(self):
         self.upgrade("--wait", replicaCount=1)
         self.start_workload()
         self.upgrade("--wait", replicaCount=self.count, maxClientCnxns=70)
@@ -90,7 +90,7 @@ class Passwords:
         self.assert_converges(self.count)
         self.assertIn('"new"', self.pod(0).container.execute("cat", "/conf/zoo_jaas.conf").stdout)
 
-    def test_authentication_is_turned_on_in_the_steps_of_the_refusal(self):
+    def test_enabling_member_authentication_is_refused_in_one_upgrade_and_works_in_three(self):
         self.install()
         first = login("first", ["first"])
         self.assertIn("Authentication between members takes three upgrades", self.refusal(**self.authenticate(first)))
@@ -101,7 +101,7 @@ class Passwords:
 
 
 class ThreePods(Voters, Passwords, variants.Plain):
-    def test_another_user_in_the_steps_of_the_refusal(self):
+    def test_changing_the_member_user_is_refused_in_one_upgrade_and_works_in_three(self):
         self.install(**self.authenticate(login("first", ["first"])))
         self.assertIn("Another user between members", self.refusal(**self.authenticate(login("second", ["second"]))))
         for user, users in (("first", ["first", "second"]), ("second", ["first", "second"]), ("second", ["second"])):

@@ -55,7 +55,7 @@ class Rollouts:
         self.resume(*self.minority)
         self.assert_converges(self.count)
 
-    def test_broken_pods_are_replaced_first_if_the_chart_may(self):
+    def test_broken_pods_are_replaced_first_when_that_is_enabled(self):
         self.install(resources=SMALL, rollout={"replaceBrokenPods": True})
         self.break_containers(is_small, *self.minority)
         last = self.pod(self.count - 1)
@@ -109,7 +109,7 @@ class ThreePods(Rollouts, variants.Plain):
             self.assertIn("by an empty one", self.try_upgrade(**values).stderr)
         self.assert_healthy(3)
 
-    def test_evictions_and_scaling_to_nothing(self):
+    def test_a_second_eviction_is_refused_and_scaling_to_zero_is_reversible(self):
         self.upgrade("--wait")
         self.start_workload()
 
@@ -151,13 +151,13 @@ class Takeover(variants.Plain):
         self.upgrade("--wait", replicaCount=count)
         self.assert_converges(count)
 
-    def test_three_pods_whose_image_was_withdrawn(self):
+    def test_three_pods_whose_image_was_withdrawn_are_taken_over(self):
         self.take_over_when_down(3)
 
-    def test_five_pods_whose_image_was_withdrawn(self):
+    def test_five_pods_whose_image_was_withdrawn_are_taken_over(self):
         self.take_over_when_down(5)
 
-    def test_one_pod_whose_image_was_withdrawn(self):
+    def test_takeover_with_one_broken_pod_needs_the_on_delete_strategy(self):
         self.install_apache(3)
         self.withdraw_image(0)
         self.assertIn("updateStrategy.type=OnDelete", self.refusal(hooks={"timeoutSeconds": 1}))

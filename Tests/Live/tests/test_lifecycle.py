@@ -25,7 +25,7 @@ class LifecycleCase(InstalledCase):
 
 
 class Lifecycle(LifecycleCase):
-    def test_from_init_to_the_loss_of_a_majority(self):
+    def test_an_ensemble_survives_each_procedure_from_init_to_the_loss_of_a_majority(self):
         self.install()
         self.start_writer()
         rival = self.application().Lock("/app/lock")
@@ -290,7 +290,7 @@ class EarlierRelease(LifecycleCase):
         host.run("systemctl start aviary")
         return host
 
-    def test_its_directory_is_told_what_it_lacks(self):
+    def test_commands_print_the_settings_that_an_older_directory_lacks(self):
         run = self.workstation.run
         shutil.copytree(harness.FIXTURES / "releases/0-2-0/init/orders", self.orders)
         # Its certificates will expire one day.

@@ -165,7 +165,7 @@ class Forms(unittest.TestCase):
 
     @only_in_full
     @needs_apache_39
-    def test_the_table_has_apaches_answers(self):
+    def test_apache_admits_the_expected_users_for_each_login_file(self):
         template = shlex.join(['bash', '-c', APACHE_SCRIPT, harness.OTHER_JARS]) + ' {cfg}'
         for name, (files, expected, *_) in FORMS.items():
             with self.subTest(name):

@@ -138,7 +138,7 @@ class AllDamaged(SecuredCase):
         self.assert_explain(self.hosts, "the data of servers 1, 2, 3 is corrupt", REMEDY)
         self.assertEqual(files, [stored(host) for host in self.hosts])
 
-    def test_logs_lost_after_an_orderly_stop_are_missed_however_recent_the_write(self):
+    def test_logs_lost_after_an_orderly_stop_are_detected_even_right_after_a_write(self):
         leader, *_ = self.found()
         reply = leader.client().create("/kept")
         for host in self.hosts:
@@ -161,7 +161,7 @@ class OtherHistories(SecuredCase):
         leader.spawn()
         return self.serving(*hosts)
 
-    def test_an_old_machine_does_not_impose_its_members(self):
+    def test_a_server_of_an_earlier_ensemble_does_not_impose_its_member_list(self):
         *new, old = self.hosts
         self.found()
         # Its member list gets a later version than the new ensemble will reach.
@@ -188,7 +188,7 @@ class OtherHistories(SecuredCase):
         self.start(*new)
         self.assert_all_have(written, *new)
 
-    def test_a_member_that_was_started_as_the_only_voter_does_not_take_the_others_along(self):
+    def test_a_member_restarted_as_the_only_voter_does_not_affect_the_others(self):
         listed = self.hosts[:3]
         leader, other, lone = self.found(*listed)
         written = leader.write(5)
@@ -287,7 +287,7 @@ class Founding(SecuredCase):
         self.configure(self.hosts, self.hosts, "foundingWait=200")
         self.assert_resumes(*self.hosts[:2])
 
-    def test_empty_voters_that_have_seen_data_found_nothing(self):
+    def test_empty_voters_that_have_seen_data_do_not_bootstrap_an_ensemble(self):
         survivor, *emptied = self.found()
         written = survivor.write()
         kill(*self.hosts)
@@ -335,14 +335,14 @@ class MisplacedFiles(unittest.TestCase):
         self.assertEqual(1, refusal.returncode)
         self.assertIn(advice, refusal.stderr)
 
-    def test_a_server_does_not_start_empty_beside_snapshots_and_logs(self):
+    def test_a_server_refuses_to_start_with_its_files_outside_version_2(self):
         server = self.stopped_server()
         files = server.data / "version-2"
         shutil.copytree(files, server.data, dirs_exist_ok=True)
         shutil.rmtree(files)
         self.assert_refuses(server, f"move snapshots and logs to {files}")
 
-    def test_a_server_does_not_start_empty_above_snapshots_and_logs(self):
+    def test_a_server_refuses_to_start_with_its_files_in_a_nested_version_2(self):
         server = self.stopped_server()
         files = server.data / "version-2"
         moved = files.rename(server.data / "moved")

@@ -99,7 +99,7 @@ class Membership(DeploymentCase):
             host.kill()
             self.start(host)
 
-    def test_members_that_may_only_join_found_nothing(self):
+    def test_join_only_members_do_not_bootstrap_an_ensemble(self):
         first, *others = self.hosts
         first.configure([], "clientPort=2181")
         written = self.start(first)[0].write()

@@ -41,7 +41,7 @@ class SecurePortsInLines(ToolCase):
             member.configuration.write_text(text)
         return ensemble.start(), ports
 
-    def test_the_lines_open_the_ports_and_lead_tools_to_them(self):
+    def test_secure_ports_in_server_lines_are_opened_and_found_by_tools(self):
         ensemble, ports = self.start(is_listed=True)
         entry = f'127.0.0.1:{ports[1]}'
         members = self.value('ensemble', 'status', '--server', entry, *WITH_TLS)['members']
@@ -116,7 +116,7 @@ class MetricsWithTLS(unittest.TestCase):
             self.scrape(plain, None)
             server.kill()
 
-    def test_a_scrapers_certificate_is_no_identity(self):
+    def test_a_scraper_certificate_grants_no_superuser_rights(self):
         port = harness.free_port()
         probe = tls.SecureServer().start()
         self.addCleanup(probe.stop)

@@ -80,7 +80,7 @@ class View(Secured):
         wait(lambda: {int(one["id"]): one["state"] for one in self.console()["members"]} == self.column("state"),
              "that the console shows what aviary ensemble does")
 
-    def test_one_address_shows_every_member_as_it_is(self):
+    def test_one_address_is_enough_to_report_the_state_of_every_member(self):
         self.initialize()
         self.launch(*self.hosts)
         leader = self.leader()
@@ -116,7 +116,7 @@ class View(Secured):
         self.assertIn(f"Server {other.number} is not in sync", found["gone"])
         self.assertIn(f"start server {other.number} first", self.ends(1, "ensemble", "transfer"))
 
-    def test_a_voter_whose_cable_is_pulled_is_no_spare(self):
+    def test_an_unreachable_voter_does_not_count_towards_fault_tolerance(self):
         self.initialize()
         self.launch(*self.hosts)
         self.entry = self.leader()
@@ -184,7 +184,7 @@ class Membership(Secured):
                                  text=True, timeout=WAIT_SECONDS)
         self.assertIn(journal.stdout, ("[]\n", "[removed]\n"))
 
-    def test_every_command_that_changes_members_is_interrupted_here(self):
+    def test_every_membership_command_has_an_interruption_test(self):
         listed = self.aviary("ensemble", "--help").stdout.decode().partition("SUBCOMMANDS:")[2]
         interrupted = re.findall(r'(?:finish|interrupt)\("(\w+)"', inspect.getsource(Membership))
         self.assertEqual(set(re.findall(r"(?m)^  ([a-z]+) ", listed)) - {"status"}, set(interrupted))

@@ -78,7 +78,7 @@ class Previews(ToolCase):
                 {'path': line['path'].rstrip('/') + '/orphan/child'})))
         return [{'format': 2, **line} for line in lines]
 
-    def test_import(self):
+    def test_a_dry_run_of_import_predicts_the_real_run(self):
         outcomes = set()
         for seed in SEEDS:
             draw, top = random.Random(seed), f'/import-{seed}'
@@ -114,7 +114,7 @@ class Previews(ToolCase):
             zxids += [reply.zxid for reply in replies if not reply.error]
         return zxids
 
-    def test_restore_subtree(self):
+    def test_a_dry_run_of_restore_subtree_predicts_the_real_run(self):
         actions = set()
         for seed in SEEDS:
             draw, top = random.Random(seed), f'/subtree-{seed}'
@@ -135,7 +135,7 @@ class Previews(ToolCase):
                 actions |= {each['action'] for each in listed}
         self.assertEqual({'create', 'overwrite', 'keep'}, actions)
 
-    def test_restore(self):
+    def test_a_dry_run_of_restore_predicts_the_real_run(self):
         draw = random.Random(0)
         self.client.create('/owned', flags=rawclient.EPHEMERAL)
         zxids = [zxid for _ in range(8) for zxid in self.change(draw, '/app', 15)]

@@ -43,7 +43,7 @@ class Procedures(InstalledCase):
         self.hosts = sorted(hosts, key=lambda host: host.number)
         self.writer.client.set_hosts(self.connect_string())
 
-    def test_changes_of_members(self):
+    def test_repeated_or_misordered_membership_changes_are_refused_or_harmless(self):
         run = self.workstation.run
         (replace, revoke), (shrink, revoke_others) = manual.blocks(*REPLACE)
         ((_, grow),) = manual.blocks("security.md", "Add a server or client")
@@ -79,7 +79,7 @@ class Procedures(InstalledCase):
         run(f"aviary doctor {ADMIN} --seconds 0 --only elections")
         self.assertEqual(2, run("aviary status --client-dir stale/clients/admin", code=1).count("it is not a member"))
 
-    def test_recoveries_that_are_not_needed(self):
+    def test_unneeded_recoveries_are_refused_or_harmless(self):
         run, member = self.workstation.run, self.hosts[0]
         run(f"aviary shell {APP} create /app/config old")
         ((backup,),) = manual.blocks("backup.md", "Over the network")
@@ -123,7 +123,7 @@ class Procedures(InstalledCase):
         self.assert_unharmed()
 
     @only_in_full
-    def test_members_that_do_not_run(self):
+    def test_a_change_to_unreachable_members_is_refused(self):
         """Each refusal first waits for the server to start."""
         (replace, _), (shrink, _) = manual.blocks(*REPLACE)
         self.workstation.run(manual.inline(*REPLACE, "aviary init"))
@@ -141,7 +141,7 @@ class Procedures(InstalledCase):
         wait(is_loaded, "that the servers load the files")
 
     @only_in_full
-    def test_certificates(self):
+    def test_repeated_or_misordered_certificate_steps_are_refused_or_harmless(self):
         """Servers look at their files every ten seconds."""
         run = self.workstation.run
         (steps,) = manual.blocks("security.md", "Rotate the CAs")

@@ -157,7 +157,7 @@ class Salvage(DeploymentCase, ToolCase):
         self.start(self.survivor)
         return discarded, report
 
-    def test_a_corrupt_log_loses_what_is_listed_and_former_members_return(self):
+    def test_salvaging_a_corrupt_log_lists_discarded_writes_and_former_members_rejoin(self):
         names = sorted(self.written)
         broken = self.value("log", self.survivor.configuration, "--path", f"/{names[2]}")
         log = self.logs / broken["file"]
@@ -181,31 +181,31 @@ class Salvage(DeploymentCase, ToolCase):
         self.survivor.kill()
         self.assertEqual(set(names[:2]), self.new_leader(*self.others).nodes())
 
-    def test_snapshots_without_logs(self):
+    def test_salvage_without_logs_reports_lost_commits_and_allows_a_start(self):
         shutil.rmtree(self.logs)
         self.logs.mkdir()
         _, report = self.salvage()
         self.assertGreater(int(report["salvage"]["committed"], 16), int(report["lastZxid"], 16))
         self.assertEqual(self.survivor.write(), self.survivor.nodes())
 
-    def test_a_whole_log_without_a_readable_snapshot(self):
+    def test_salvage_recovers_all_writes_from_the_log_when_snapshots_are_corrupt(self):
         for snapshot in self.files.glob("snapshot.*"):
             damage.flip_bit(snapshot)
         self.salvage()
         self.assertEqual(self.written, self.survivor.nodes())
 
-    def test_a_whole_log_beside_an_empty_data_directory(self):
+    def test_salvage_recovers_all_writes_from_the_log_when_the_data_directory_is_empty(self):
         shutil.rmtree(self.files)
         self.files.mkdir()
         self.salvage()
         self.assertEqual(self.written, self.survivor.nodes())
 
-    def test_a_whole_log_beside_nothing_but_myid(self):
+    def test_salvage_recovers_all_writes_from_the_log_when_only_myid_remains(self):
         shutil.rmtree(self.files)
         self.salvage()
         self.assertEqual(self.written, self.survivor.nodes())
 
-    def test_an_interrupted_repair(self):
+    def test_salvage_recovers_all_writes_after_an_interrupted_repair(self):
         empty = (self.files / "snapshot.0").read_bytes()
         for file in (*self.files.glob("snapshot.*"), *self.logs.glob("log.*")):
             file.rename(file.with_name(f"replaced.1.{file.name}"))
@@ -215,7 +215,7 @@ class Salvage(DeploymentCase, ToolCase):
         self.assertEqual("replaced.1.snapshot.0", report["salvage"]["snapshot"])
         self.assertEqual(self.written, self.survivor.nodes())
 
-    def test_an_interrupted_recovery(self):
+    def test_salvage_recovers_all_writes_after_an_interrupted_recovery(self):
         (self.files / "recovering").touch()
         self.salvage()
         self.assertEqual(self.written, self.survivor.nodes())
@@ -323,7 +323,7 @@ class Advice(DeploymentCase, ToolCase):
 
 
 class Places(ToolCase):
-    def test_tools_look_where_the_server_does(self):
+    def test_tools_given_a_zoo_cfg_refuse_data_files_outside_version_2(self):
         shutil.copytree(harness.FIXTURES / "storage/01b-history-standalone/data/version-2", self.folder / "data")
         (self.folder / "zoo.cfg").write_text(f"dataDir={self.folder}/data\nclientPort=2181\n")
         for _ in range(2):
