@@ -72,3 +72,11 @@ def pytest_runtest_makereport():
     if report.failed:
         report.sections.append(("server logs", harness.log_tails()))
     return report
+
+
+def pytest_terminal_summary(terminalreporter):
+    """Tests never assert a time. They print it as `benchmark: ...`."""
+    for report in terminalreporter.getreports("passed"):
+        for line in report.capstdout.splitlines():
+            if line.startswith("benchmark: "):
+                terminalreporter.write_line(line)

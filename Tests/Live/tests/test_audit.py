@@ -135,7 +135,3 @@ class Lines(harness.ServerCase):
         self.addCleanup(server.stop)
         server.start().client().create("/app")
         harness.wait_until(lambda: "\toperation=create\tznode=/app\t" in server.log_text())
-
-
-if __name__ == "__main__":
-    harness.main()

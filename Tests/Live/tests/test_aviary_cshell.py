@@ -119,7 +119,3 @@ class ComparedWithCliMt(unittest.TestCase):
     def test_the_same_lines_in_the_same_order(self):
         self.maxDiff = None
         self.assertEqual(self.play([CLI]), self.play([*CSHELL, '--modes']))
-
-
-if __name__ == '__main__':
-    harness.main()

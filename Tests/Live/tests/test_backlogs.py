@@ -73,7 +73,3 @@ class Backlogs(unittest.TestCase):
             time.sleep(0.01)
         client.socket.shutdown(socket.SHUT_WR)
         self.assertEqual([OK] * 20, [client.receive().error for _ in range(20)])
-
-
-if __name__ == "__main__":
-    harness.main()

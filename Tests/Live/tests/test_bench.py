@@ -312,7 +312,3 @@ class AgainstApache(BenchCase):
             with self.subTest(workload):
                 self.measure(workload)
                 self.assert_no_trace()
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -49,7 +49,3 @@ class Bursts(harness.ServerCase):
         client.socket.sendall(b"".join(client.encode(*each) for each in requests))
         self.assertEqual(rawclient.OK, client.receive().error)
         self.assertEqual(count, len(set(operations.names(client.receive().body))))
-
-
-if __name__ == "__main__":
-    harness.main()

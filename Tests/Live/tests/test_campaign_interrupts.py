@@ -33,7 +33,3 @@ class Interrupts(unittest.TestCase):
 
     def test_an_interrupted_mixed_campaign_exits_with_130(self):
         self.assert_exits_with_130("mixed", "--only", "aviary,aviary,aviary")
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -412,7 +412,3 @@ class Starting(InitCase):
                 server.terminate()
                 self.assertEqual(b'STOPPING=1', manager.recv(100))
                 self.assertEqual(0, server.wait(30))
-
-
-if __name__ == '__main__':
-    harness.main()

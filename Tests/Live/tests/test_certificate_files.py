@@ -206,7 +206,3 @@ class Members(certificates.CertificateCase):
         server = self.secure_server(*folder.stores(trust="cer"), f"ssl.crlFile={folder.path}/list").start()
         self.assertTrue(gets_session(server.secure_port, folder.context("server")))
         self.assertFalse(gets_session(server.secure_port, folder.context("client")))
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -259,7 +259,3 @@ class Chains(certificates.CertificateCase):
             finally:
                 shell.kill()
                 shell.wait()
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -120,7 +120,3 @@ class Rendering(unittest.TestCase):
     def test_the_default_image_has_the_version_of_the_program(self):
         version = subprocess.check_output([harness.BIN / "aviary", "--version"], text=True).split()[1]
         self.assertIn(f'image: "aviary:{version}"', self.render({}).stdout)
-
-
-if __name__ == "__main__":
-    harness.main()

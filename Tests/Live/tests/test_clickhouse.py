@@ -11,8 +11,8 @@ import unittest
 import harness
 import peers
 from harness import ensembles, rawclient
-from harness.ensembles import APACHE, AVIARY
 from harness.certificates import aviary
+from harness.ensembles import APACHE, AVIARY
 from harness.marks import needs_apache, needs_clickhouse, needs_kazoo, only_aviary
 
 CREATE_IF_NOT_EXISTS, REMOVE_RECURSIVE = 502, 503
@@ -176,7 +176,3 @@ class Extensions(unittest.TestCase):
             self.assertEqual(promised.call(CREATE_IF_NOT_EXISTS, rawclient.create_record(path, b"")).body.text(), path)
         self.assertEqual(promised.call(REMOVE_RECURSIVE, rawclient.version_record("/a/b", 2)).error, rawclient.OK)
         self.assertEqual(ensemble.disagreements(), [])
-
-
-if __name__ == "__main__":
-    harness.main()

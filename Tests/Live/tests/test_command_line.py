@@ -123,7 +123,3 @@ class Mistakes(ToolCase):
             self.ends(2, "lock", f"--timeout={duration}", "/lock", "--", "true")
         for duration in ("0", "1.5"):
             self.ends(2, "shell", "-timeout", duration, "help")
-
-
-if __name__ == "__main__":
-    harness.main()

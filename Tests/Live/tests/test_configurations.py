@@ -121,7 +121,3 @@ class Configurations(unittest.TestCase):
             self.assertIsNone(server.process.poll(), server.log_tail())
         for server in servers:
             server.stop()
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -123,7 +123,3 @@ class Console(browser.Browser):
                         self.click('.history button')
                         self.wait_for('created', '.history td')
                     self.assertEqual([], self.browser.execute_script(TOO_WIDE))
-
-
-if __name__ == '__main__':
-    browser.main()

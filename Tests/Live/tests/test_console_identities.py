@@ -324,7 +324,3 @@ class Pages(browser.Browser):
         self.wait_for('Log in', 'dialog', absent=True)
         self.click('.account')
         self.wait_for('No ACL names this user yet.', 'dialog')
-
-
-if __name__ == '__main__':
-    browser.main()

@@ -130,7 +130,3 @@ class ByHTTP(unittest.TestCase):
         self.assertEqual(['server 1'], answer(self.http, 'findings')['examined'])
         ensemble.wait_until_in_step()
         self.assertIs(leader, ensemble.leader())
-
-
-if __name__ == '__main__':
-    browser.main()

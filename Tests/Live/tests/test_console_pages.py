@@ -137,7 +137,3 @@ class ConsolePages(browser.Browser):
                     self.wait_for(sentences[page], 'main :is(td, div)')
                     self.assertEqual([], self.browser.execute_script(TOO_WIDE))
                     self.assert_nothing_taken()
-
-
-if __name__ == '__main__':
-    browser.main()

@@ -169,7 +169,3 @@ class InTheBrowser(browser.Browser):
         file = pathlib.Path(folder.name) / 'app.jsonl'
         harness.wait_until(lambda: file.exists() and file.read_text())
         self.assertEqual('/', json.loads(file.read_text())['path'])
-
-
-if __name__ == '__main__':
-    browser.main()

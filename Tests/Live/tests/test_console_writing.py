@@ -274,7 +274,3 @@ class ByHTTP(unittest.TestCase):
         self.assertEqual(200, self.create('/a', cookie, follower)[0])
         ensemble.wait_until_in_step()
         self.assertEqual(200, admins[leader].ask('/api/node?path=/a')[0])
-
-
-if __name__ == '__main__':
-    browser.main()

@@ -190,7 +190,3 @@ class Image(unittest.TestCase):
                 self.assertIn(reason, container.log.read_text())
                 self.assertNotIn("hush", container.log.read_text())
                 self.assertEqual([], list(self.volume("/data").iterdir()))
-
-
-if __name__ == "__main__":
-    harness.main()

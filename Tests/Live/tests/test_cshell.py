@@ -114,7 +114,3 @@ class CShellRestart(ShellCase):
         self.expect_event('CHANGED', self.path)
         self.run_line('create +e PATH/e', r'rc = 0\n')
         self.run_line('get PATH/e', r'\nnew\nStat:\n' + stat_pattern(0, owner=self.session))
-
-
-if __name__ == '__main__':
-    harness.main()

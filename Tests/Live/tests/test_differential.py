@@ -75,7 +75,3 @@ class BesideApache(unittest.TestCase):
         if differences:
             self.fail("\n".join(differences))
         self.assertGreater(sum(not each.apache_failure for each in outcomes), len(SEEDS) // 2, outcomes)
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -229,7 +229,3 @@ class AnotherUser(OwnDirectory):
         client.abandon()
         server.restart()
         self.assertEqual(b'new', value(server.client(), '/mine'))
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -403,7 +403,3 @@ class FaultsOfOneApache(FaultsOfOne, unittest.TestCase):
         ensemble.wait_until_in_step()
         self.assert_finds(ensemble.hosts, 'zxids',
                           r'In about \d+ (hours|days) the numbers of transactions run out, .*')
-
-
-if __name__ == '__main__':
-    harness.main()

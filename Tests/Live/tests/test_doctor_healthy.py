@@ -125,7 +125,3 @@ class HealthyApache(Healthy):
 
     def test_members_of_aviary_that_follow_and_observe_apache(self) -> None:
         self.assert_healthy_under_load(self.ensemble(AVIARY, AVIARY, APACHE_39, AVIARY, observers=(4,)))
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -194,7 +194,3 @@ class TenantBytes(harness.ServerCase):
         for name, requests in cases.items():
             with self.subTest(name):
                 self.assert_charged_what_moved(client, requests)
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -250,7 +250,3 @@ class OnSeparateHosts(DeploymentCase, ToolCase):
             self.ends(0, "ensemble", "add", host.line.removeprefix("server."), "--server", survivor.hosts)
         survivor.kill()
         self.assertEqual(written, self.new_leader(other, leader).nodes())
-
-
-if __name__ == "__main__":
-    harness.main()

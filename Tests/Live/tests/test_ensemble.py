@@ -388,7 +388,3 @@ class Three(Together, EnsembleCase):
 class FiveAndAnObserver(Together, EnsembleCase):
     kinds = [AVIARY] * 6
     observers = (6,)
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -289,7 +289,3 @@ class Faults(unittest.TestCase):
                 ensemble.wait_for_leader().write_many(f'/{turn}-{follower.identity}', 30)
                 follower.spawn()
             self.assert_agreed(ensemble)
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -15,6 +15,7 @@ from harness.replacement import ReplacementCase
 
 if harness.optional('kazoo'):
     from harness import ensemble_clients, roundtrip
+TIME_LIMIT_SECONDS = 900 if FULL else 600
 
 
 @needs_kazoo
@@ -246,9 +247,3 @@ class Replacement(ReplacementCase):
     @only_in_full
     def test_members_lose_data_while_aviaries_become_apaches_and_aviaries_again(self):
         self.replace_during_repairs(AVIARY, (APACHE, AVIARY))
-
-
-if __name__ == '__main__':
-    if FULL:
-        harness.LONGEST_TEST_SECONDS = 900
-    harness.main()

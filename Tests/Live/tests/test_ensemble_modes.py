@@ -170,7 +170,3 @@ class Modes(unittest.TestCase):
         client = ensemble[4].client()
         for n in range(1, 5):
             done(client.call(GET_DATA, rawclient.watch_record(f'/ephemeral-{n}')), rawclient.NO_NODE)
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -44,7 +44,3 @@ class Libraries(unittest.TestCase):
 
     def test_the_trait_adds_tls(self):
         self.assertEqual(TLS_MODULES, self.linked_modules(', traits: ["TLS"]') & TLS_MODULES)
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -197,7 +197,3 @@ class Secured(unittest.TestCase):
         for name, (program, parent) in programs.items():
             wait(lambda parent=parent: self.newest(parent) > before, f"that {name} works again")
             self.assertIsNone(program.process.poll(), program.output()[-500:])
-
-
-if __name__ == "__main__":
-    harness.main()

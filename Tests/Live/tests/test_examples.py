@@ -505,7 +505,3 @@ def names(server, path):
     run = subprocess.run([CSHELL[0], 'shell', '-server', server.hosts, '--json', 'ls', path],
                          capture_output=True, text=True, check=False, timeout=60)
     return json.loads(run.stdout)['children'] if run.returncode == 0 else []
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -140,7 +140,3 @@ class Expiry(unittest.TestCase):
         for client in clients:
             harness.wait_until(lambda client=client: client.socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR),
                                LONGEST_WAIT_SECONDS, "a reset")
-
-
-if __name__ == "__main__":
-    harness.main()

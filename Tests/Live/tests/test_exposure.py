@@ -181,7 +181,3 @@ class Exposure(unittest.TestCase):
                     shown += more
             os.close(screen)
             self.assertIn(rb"\u{1b}]0;title\u{7}\u{9b}2J\u{1b}[31mred", shown)
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -39,7 +39,3 @@ class FaultMatrix(unittest.TestCase):
         for fault in faults:
             with self.subTest(seed=number, fault=fault, systems=systems):
                 self.assertEqual({system: [] for system in systems}, run.bear(fault))
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -3,10 +3,10 @@
 import concurrent.futures
 import contextlib
 import itertools
-import logging
 import os
 import pathlib
 import random
+import re
 import select
 import signal
 import subprocess
@@ -37,6 +37,7 @@ HANG_MILLISECONDS = 600_000
 ENDLESS_SYNC_LIMIT = "syncLimit=1000"
 # Fewer than a thread executes while it holds the core's lock.
 INSTRUCTIONS_PER_STEP = 100
+TIME_LIMIT_SECONDS = 600 + LONGEST_PARTITION_SECONDS * (CAMPAIGN_PARTITIONS if FULL else PARTITIONS)
 
 
 @needs_kazoo
@@ -196,14 +197,15 @@ class Campaign(unittest.TestCase):
             # Spreads the starts of Java.
             time.sleep(2 * number)
             variables = {"AVIARY_PARTITIONS": str(CAMPAIGN_PARTITIONS), "AVIARY_FIRST_PARTITION": str(first)}
-            return subprocess.run([sys.executable, __file__, test], env=os.environ | variables, check=False,
+            command = [sys.executable, "-m", "unittest", "-k", test, __name__]
+            return subprocess.run(command, env=os.environ | variables, check=False,
                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True).stdout
 
         with concurrent.futures.ThreadPoolExecutor(len(lanes)) as pool:
             outputs = list(pool.map(run, range(len(lanes))))
-        if all(output.startswith("SKIPPED") for output in outputs):
+        if all("\nOK (skipped" in output for output in outputs):
             self.skipTest("the tests of partitions are skipped")
-        failures = [output for output in outputs if not output.endswith("1 passed, 0 failed, 0 skipped\n")]
+        failures = [output for output in outputs if not re.search(r"Ran 1 test in .*\n\nOK\n", output)]
         if failures:
             self.fail(f"{len(failures)} of {len(lanes)} ensembles failed\n" + "".join(failures))
         print(f"{len(lanes) * CAMPAIGN_PARTITIONS} partitions: never two holders, and no stale read", flush=True)
@@ -284,9 +286,3 @@ class GrayFailures(DeploymentCase):
         with self.dropping(routes(leader, others)):
             time.sleep(2)
         self.assertEqual(rawclient.OK, client.create("/after").error)
-
-
-if __name__ == "__main__":
-    logging.disable()
-    harness.LONGEST_TEST_SECONDS += LONGEST_PARTITION_SECONDS * (CAMPAIGN_PARTITIONS if FULL else PARTITIONS)
-    harness.main()

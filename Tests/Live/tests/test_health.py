@@ -384,6 +384,3 @@ def make_test(row):
 
 for each in TABLE:
     setattr(Health, f"test_{each.name}", make_test(each))
-
-if __name__ == "__main__":
-    harness.main()

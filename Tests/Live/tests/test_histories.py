@@ -26,7 +26,3 @@ class Histories(unittest.TestCase):
 
     def test_members_come_back_with_empty_disks(self):
         self.assert_nothing_is_lost(choices.LOSS)
-
-
-if __name__ == '__main__':
-    harness.main()

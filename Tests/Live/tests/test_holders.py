@@ -60,7 +60,3 @@ class Outage(unittest.TestCase):
         members[0].wait_for("out")
         server.start().client().create("/group/end")
         self.assertEqual([["in", "out", "lost"], ["in", "out"]], [member.end() for member in members])
-
-
-if __name__ == "__main__":
-    harness.main()

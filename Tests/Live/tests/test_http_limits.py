@@ -131,7 +131,3 @@ class Limits(unittest.TestCase):
         self.assertTrue(self.dial(f"HEAD /api/events{HOST}\r\n").makefile("rb").read().endswith(b"chunked\r\n\r\n"))
         pipelined = self.dial(f"GET /livez{HOST}\r\nGET /none{HOST}\r\nGET /{HOST}\r\n" * 5 + "GET / HTTP/1.0\r\n\r\n")
         self.assertEqual(11, pipelined.makefile("rb").read().count(b"HTTP/1.1 200"))
-
-
-if __name__ == "__main__":
-    harness.main()

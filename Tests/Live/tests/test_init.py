@@ -303,7 +303,3 @@ class Mistakes(InitCase):
         self.change('members-ca.pem', 'clients-ca.pem')
         self.assert_found('CN=orders clients CA,O=orders is trusted for clients and for members', self.file,
                           weight='apache')
-
-
-if __name__ == '__main__':
-    harness.main()

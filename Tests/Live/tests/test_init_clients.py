@@ -184,7 +184,3 @@ class Mistakes(ServerCase):
         self.start(ssl_trustStore_location='trust.p12')
         self.wait_for_log(r'trust\.p12 marks no certificate as trusted')
         rawclient.RawClient(('127.0.0.1', self.port), tls=self.context()).close_session()
-
-
-if __name__ == '__main__':
-    harness.main()

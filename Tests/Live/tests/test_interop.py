@@ -107,7 +107,3 @@ class RecordedDirectory(InteropCase):
         shutil.copytree(FIXTURE / 'data', server.data, dirs_exist_ok=True)
         server.start()
         self.assert_same(self.expected_tree(), history.read(server), 'the recorded directory')
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -201,7 +201,3 @@ class JavaShellRestart(JavaShellCase):
 
 class JavaShellTestsOverTLS(harness.options.OverTLS, JavaShellTests):
     pass
-
-
-if __name__ == '__main__':
-    harness.main()

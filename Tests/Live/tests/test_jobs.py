@@ -7,7 +7,6 @@ import signal
 import subprocess
 import termios
 
-import harness
 from harness import deployment, locks, rawclient, wait_until
 from harness.marks import FULL, needs_aviary
 
@@ -183,7 +182,3 @@ class SilentFollower(deployment.DeploymentCase):
             while jobs:
                 job = jobs.pop()
                 self.assertEqual((job.communicate(b"alive", timeout=60)[0], job.returncode), (b"alive", 0))
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -535,7 +535,3 @@ class WatchesOverTLS(harness.options.OverTLS, Watches):
 
 class RecipesOverTLS(harness.options.OverTLS, Recipes):
     pass
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -323,7 +323,3 @@ class Startup(KerberosCase):
         self.addCleanup(plain.stop)
         for server, is_loaded in ((plain.start(), False), (self.prepare().start(), True)):
             self.assertEqual(is_loaded, 'libgssapi' in pathlib.Path(f'/proc/{server.process.pid}/maps').read_text())
-
-
-if __name__ == '__main__':
-    harness.main()

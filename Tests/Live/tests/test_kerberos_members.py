@@ -245,7 +245,3 @@ class Members(unittest.TestCase):
         for member in ensemble.members:
             ensemble.replace(member, APACHE_39)
             self.assert_writes(client)
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -300,7 +300,3 @@ class Chart(ChartCase):
         rules = json.loads(self.succeed("kubectl", "get", "prometheusrule", self.name, "--output=json"))["spec"]
         self.assertEqual((docs / "alerts.yml").read_text().count("- alert:"),
                          sum("alert" in rule for group in rules["groups"] for rule in group["rules"]))
-
-
-if __name__ == "__main__":
-    harness.main()

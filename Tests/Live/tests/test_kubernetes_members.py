@@ -192,7 +192,3 @@ class TLS(Voters, Passwords, variants.Encrypted):
 
 class Kerberos(Voters, variants.Kerberized):
     pass
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -1,6 +1,5 @@
 """Rollouts of the Helm chart while the ensemble is degraded or down, under a client that writes throughout."""
 
-import harness
 from harness import chart_variants as variants
 from harness import marks
 from harness.chart import APACHE_CHART, wait
@@ -173,7 +172,3 @@ class Takeover(variants.Plain):
         self.assertIn("set replicaCount to its number of pods, 5", self.refusal(replicaCount=3))
         self.assertIn("takeover.replicaCount", self.run_hook("prepare", "failed", replicaCount=5))
         self.run_hook("prepare", "complete", takeover={"replicaCount": 5})
-
-
-if __name__ == "__main__":
-    harness.main()

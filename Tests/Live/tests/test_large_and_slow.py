@@ -7,7 +7,6 @@ import contextlib
 import signal
 import time
 
-import harness
 from harness import loads, rawclient
 from harness.deployment import WAIT_SECONDS, wait
 from harness.marks import only_in_full
@@ -155,7 +154,3 @@ class LargeAndSlow(SecuredCase):
                     host.process.send_signal(number)
                 time.sleep(seconds if number == signal.SIGSTOP else 1)
         self.assert_undisturbed(bystanders)
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -31,6 +31,7 @@ NARROW_RATE = NARROW_MEGABITS * 1_000_000 / 8 / REPLICATED_BYTES_PER_REQUEST / 2
 LONGEST_EVENT_SECONDS = 600 if FULL else 90
 SETTINGS = ("maxClientCnxns=0", "preAllocSize=65536", "admin.snapshot.enabled=true", "admin.rateLimiterIntervalInMS=0",
             harness.SUPER_DIGEST)
+TIME_LIMIT_SECONDS = 600 + 3 * LONGEST_EVENT_SECONDS
 
 
 def wait(condition, what):
@@ -180,8 +181,3 @@ class LargeSite(SecuredCase):
             loads.write_small(host, 1)
         self.assertEqual(1, len({host.field("Node count") for host in hosts}))
         self.assertEqual({0}, {host.monitored("digest_mismatches_count") for host in hosts})
-
-
-if __name__ == "__main__":
-    harness.LONGEST_TEST_SECONDS += 3 * LONGEST_EVENT_SECONDS
-    harness.main()

@@ -315,7 +315,3 @@ class EarlierRelease(LifecycleCase):
         run(re.search(r"(?m)^  (aviary ensemble add .*)$", joining)[1])
         self.assert_refused(self.deployed / "jobs/jobs.pem")
         self.assert_nothing_lost()
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -259,7 +259,3 @@ class Commands(LockCase):
 
 class ContentionOverTLS(harness.options.OverTLS, Contention):
     pass
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -170,7 +170,3 @@ class Forms(unittest.TestCase):
         for name, (files, expected, *_) in FORMS.items():
             with self.subTest(name):
                 self.assertEqual(expected, admitted(files, template, self.realm))
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -2,7 +2,6 @@
 
 import unittest
 
-import harness
 from campaigns.long_steps import scenarios
 from campaigns.long_steps.stage import Stage
 from harness.marks import FULL, only_aviary
@@ -29,7 +28,3 @@ class LongSteps(unittest.TestCase):
 
     def test_every_word_and_admin_command_is_answered_in_full_on_many_watches(self):
         self.survive(scenarios.words)
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -362,7 +362,3 @@ class MisplacedFiles(unittest.TestCase):
             shutil.copy(snapshot, server.data / "version-2")
         server.configuration.write_text(f"{server.configuration.read_text()}\ndataLogDir={logs}\n")
         self.assert_refuses(server, f"no other log; move snapshots and logs to {logs}/version-2")
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -25,6 +25,7 @@ TLS = ('sslQuorum=true', *STORES)
 SILENT_CONNECTIONS = 100
 # Silent connections are not timed out during a test, so an election that waits for them never ends.
 NO_HANDSHAKE_TIMEOUTS = ('quorumCnxnTimeoutMs=600000', 'initLimit=1200')
+TIME_LIMIT_SECONDS = 900 if FULL else 600
 
 
 class Secured(GoesOn):
@@ -245,9 +246,3 @@ class Authenticated(Secured):
         harness.wait_until(lambda: 'it and this server do not know the same password' in ensemble[1].log_text(),
                            ensembles.LONGEST_WAIT_SECONDS, 'that the member says why')
         self.assertFalse(ensemble[1].is_serving())
-
-
-if __name__ == '__main__':
-    if FULL:
-        harness.LONGEST_TEST_SECONDS = 900
-    harness.main()

@@ -120,7 +120,3 @@ class Membership(DeploymentCase):
             host.configure(self.hosts, "foundingWait=500")
         leader, _ = self.start(*self.hosts[:2])
         self.assertIn(leader.epoch(), range(1000, 1 << 21))
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -306,7 +306,3 @@ class SmallestFollower(BudgetCase):
             bulk.complete(self.bystanders[-1], [set_data("/tree", value)] * 10)
             self.assert_within_limit(self.small)
         self.assert_undisturbed()
-
-
-if __name__ == "__main__":
-    harness.main()

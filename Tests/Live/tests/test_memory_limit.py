@@ -50,7 +50,3 @@ class MemoryLimit(unittest.TestCase):
         self.assertEqual(limit, float(re.search(r'(?m)^aviary_memory_limit_bytes (\S+)$', page)[1]))
         self.assertRegex(''.join(doctor.findings(server.hosts, 'memory')), rf'uses \d+ of {round(limit / 2**20)} MiB')
         harness.wait_until(lambda: WARNING in server.log_text(), 60, 'a warning')
-
-
-if __name__ == '__main__':
-    harness.main()

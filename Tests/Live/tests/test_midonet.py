@@ -3,7 +3,6 @@
 import signal
 import time
 
-import harness
 from harness.deployment import wait
 from harness.marks import FULL
 from harness.midonet import CloudCase
@@ -163,7 +162,3 @@ class ClusterServices(CloudCase):
         second.wait_for("(?s)stops the importer.*has joined")
         for line in kept:
             self.assertIn(line, self.api("status"))
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -1,6 +1,5 @@
 """A bulk load through Apache followers of an Aviary leader, with default timeouts and TLS."""
 
-import harness
 from harness import loads
 from harness.marks import needs_apache_39, only_in_full
 from harness.secured import DEFAULT_TIMEOUTS, SecuredCase
@@ -20,7 +19,3 @@ class BulkLoad(SecuredCase):
         with loads.Bystanders(self.hosts) as bystanders:
             loads.bulk_load(followers)
         self.assertEqual(0, bystanders.dropped)
-
-
-if __name__ == "__main__":
-    harness.main()

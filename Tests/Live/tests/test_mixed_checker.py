@@ -2,7 +2,6 @@
 import unittest
 from unittest import mock
 
-import harness
 from campaigns.mixed.run import MixedRun
 from harness.ensembles import APACHE, AVIARY
 
@@ -55,7 +54,3 @@ class Rejoins(unittest.TestCase):
             self.assertEqual((1, passes), (run.rejoined, run.is_well))
             run.lost = 1
             self.assertFalse(run.is_well)
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -254,7 +254,3 @@ class Snapshots(unittest.TestCase):
     def test_a_second_snapshot_waits(self):
         self.start('admin.rateLimiterIntervalInMS=3600000')
         self.assertEqual([200, 429], [self.ask()[0], self.ask()[0]])
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -135,7 +135,3 @@ class MetricsWithTLS(unittest.TestCase):
         server.spawn()
         self.assertEqual(2, server.process.wait(60))
         self.assertIn('absent.pem', server.log_text())
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -87,7 +87,3 @@ class Observers(unittest.TestCase):
         self.ensemble.wait_until_serving()
         again = self.observer.client(session=client.session, timeout_milliseconds=ensembles.KEPT_MILLISECONDS)
         done(again.call(GET_DATA, rawclient.watch_record('/meanwhile-49')))
-
-
-if __name__ == '__main__':
-    harness.main()

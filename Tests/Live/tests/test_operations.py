@@ -240,7 +240,3 @@ class Membership(Secured):
             fourth.spawn()
             self.assertIn("rolled back", self.ends(1, "ensemble", "add", self.line(fourth), "--timeout", 1))
         self.assertEqual([1, 2, 3], list(self.column("role")))
-
-
-if __name__ == "__main__":
-    harness.main()

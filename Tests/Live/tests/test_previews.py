@@ -163,7 +163,3 @@ class Previews(ToolCase):
                 for key in ('digest', 'nodes', 'ephemerals', 'dataBytes', 'sessions'):
                     self.assertEqual(promised[key], found[key], key)
         self.assertEqual({0, 1}, outcomes)
-
-
-if __name__ == '__main__':
-    harness.main()

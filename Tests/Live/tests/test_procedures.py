@@ -5,7 +5,6 @@ import json
 import re
 import shutil
 
-import harness
 from harness import manual
 from harness.deployment import wait
 from harness.installed import ADMIN, DATA, LOG, InstalledCase
@@ -173,7 +172,3 @@ class Procedures(InstalledCase):
             host.wait_for_log("lacks 1 of the earlier")
             self.assertRaises(OSError, self.connect, host, self.deployed / "jobs/jobs.pem")
         self.assert_unharmed()
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -232,7 +232,3 @@ def allowed_files():
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     return hard
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -128,7 +128,3 @@ class Prometheus(unittest.TestCase):
             self.assertLess(time.monotonic(), end, f'without data: {missing}')
             time.sleep(0.5)
         self.assertEqual([], self.query(f'ALERTS{{alertname!~"{SLOWNESS}"}}'))
-
-
-if __name__ == '__main__':
-    harness.main()

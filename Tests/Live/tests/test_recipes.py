@@ -98,7 +98,3 @@ class Recipes(harness.ServerCase):
 
 class RecipesOverTLS(harness.options.OverTLS, Recipes):
     pass
-
-
-if __name__ == '__main__':
-    harness.main()

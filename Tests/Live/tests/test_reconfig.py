@@ -231,7 +231,3 @@ class Reconfigured(unittest.TestCase):
                     continue
             return False
         harness.wait_until(written, ensembles.LONGEST_WAIT_SECONDS, 'that a write is taken')
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -352,7 +352,3 @@ class Places(ToolCase):
         self.ends(0, "container", "bootstrap", "--data-dir", "data", "--ensemble", "chart")
         self.assertFalse((files / "recovering").exists())
         self.assertNotEqual("0x0", self.value("data", "verify", "data")["lastZxid"])
-
-
-if __name__ == "__main__":
-    harness.main()

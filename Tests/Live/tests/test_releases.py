@@ -242,7 +242,3 @@ class ChartValues(unittest.TestCase):
             with self.subTest(str(values.relative_to(RELEASES))):
                 promised = values.with_suffix(".txt").read_text().splitlines()
                 self.assertEqual([], sorted(set(promised) - set(releases.chart_facts(values))))
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -182,7 +182,3 @@ class Repair(DeploymentCase):
                 return False
 
         wait(have_one_tree, "that all trees are equal")
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -176,7 +176,3 @@ class Members(unittest.TestCase):
 @needs_apache
 class MixedMembers(Members):
     kinds = (ensembles.AVIARY, ensembles.APACHE, ensembles.AVIARY)
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -1,13 +1,12 @@
 """Apache ZooKeeper and the server under test write one data directory in turn; each is killed.
 
-`--rounds N` (or AVIARY_ROUNDTRIPS) says how often each of them has the directory; more of it takes
+AVIARY_ROUNDTRIPS says how often each of them has the directory; more of it takes
 longer and shows what adds up.
 """
 import os
 import pathlib
 import shutil
 import struct
-import sys
 import tempfile
 import time
 import unittest
@@ -240,15 +239,4 @@ def with_changed_value(log, old, new):
     raise AssertionError('there is no such value in the log')
 
 
-def take_rounds_option():
-    """Moves `--rounds N` from the command line to the environment."""
-    if '--rounds' in sys.argv:
-        at = sys.argv.index('--rounds')
-        os.environ['AVIARY_ROUNDTRIPS'] = sys.argv[at + 1]
-        del sys.argv[at:at + 2]
-
-
-if __name__ == '__main__':
-    take_rounds_option()
-    harness.LONGEST_TEST_SECONDS += SECONDS_FOR_A_ROUND * rounds()
-    harness.main()
+TIME_LIMIT_SECONDS = 600 + SECONDS_FOR_A_ROUND * rounds()

@@ -6,7 +6,6 @@ import random
 import tempfile
 import unittest
 
-import harness
 from campaigns.service import checker
 from campaigns.service.checker import BROKEN_LEAD, EXPIRY, LEADER_KILL, UNREADABLE_NODES, Round, State, View
 from campaigns.service.run import PROGRAM, ServiceRun
@@ -75,7 +74,3 @@ class Checker(unittest.TestCase):
         for words, changes in cases:
             with self.subTest(changes):
                 self.assertIn(words, self.complaints(**changes))
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -508,7 +508,3 @@ class Speed(ShellCase):
             return statistics.median(times)
         own, java = median(SHELL, 20), median(zkcli.JAVA, 5)
         print(f"benchmark: get took {own * 1000:.0f} ms, {own / java:.3f} of zkCli's time")
-
-
-if __name__ == '__main__':
-    harness.main()

@@ -159,7 +159,3 @@ class Editor(harness.ServerCase):
         after = termios.tcgetattr(self.typist.master)
         self.assertTrue(after[3] & termios.ICANON and after[3] & termios.ECHO)
         self.assertFalse(before[3] & termios.ECHO)
-
-
-if __name__ == '__main__':
-    harness.main()

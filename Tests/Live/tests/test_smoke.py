@@ -86,7 +86,3 @@ class LeaderKill(unittest.TestCase):
             self.assertEqual(rawclient.OK, reply.error, f"{node} of {client.name} at member {member.identity}")
             self.assertEqual(node, reply.body.text())
         reader.close_session()
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -95,7 +95,3 @@ class Tenants(harness.ServerCase):
             wait_until(lambda: metric(self.server, "ephemerals_count") == 0, what="the end of the sessions")
         self.assertEqual(metric(self.server, "stale_sessions_expired"), 0)
         observer.close_session()
-
-
-if __name__ == "__main__":
-    harness.main()

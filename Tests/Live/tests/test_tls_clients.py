@@ -387,7 +387,3 @@ class Rules(TLSCase):
         self.assertIn(ALICE, server.identities())
         self.assert_refused(server, 'client-revoked.pem')
         self.wait_for_log(server, 'CN=revoked,O=Aviary Test is revoked')
-
-
-if __name__ == '__main__':
-    harness.main()

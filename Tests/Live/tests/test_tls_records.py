@@ -4,7 +4,6 @@ import ssl
 import struct
 import unittest
 
-import harness
 from harness import operations, rawclient
 from harness.tls import SecureServer
 
@@ -44,7 +43,3 @@ class Records(unittest.TestCase):
     def test_large_replies_between_writes_end_records(self):
         reads = [operations.get("/large"), operations.exists("/")] * 30
         self.assert_frames_end_records([operations.create("/large", bytes(100_000)), *reads, operations.barrier()])
-
-
-if __name__ == "__main__":
-    harness.main()

@@ -450,7 +450,3 @@ class Backups(ToolCase):
             process.kill()
             process.wait()
             process.stdout.close()
-
-
-if __name__ == '__main__':
-    harness.main()

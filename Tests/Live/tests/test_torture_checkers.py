@@ -3,7 +3,6 @@ wrong, and others with nothing wrong."""
 import random
 import unittest
 
-import harness
 from campaigns.torture import checkers
 from campaigns.torture.history import FAILED, FOREVER, OK, UNKNOWN, Event, History, Operation
 
@@ -398,7 +397,3 @@ class Checkers(unittest.TestCase):
                 other = choice.choice(sorted(values - {(value, mzxid)}))
                 one.reads = [(key, *other, version)]
                 self.assertNotEqual([], self.found())
-
-
-if __name__ == '__main__':
-    harness.main()

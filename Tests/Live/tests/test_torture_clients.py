@@ -2,7 +2,6 @@
 import struct
 import unittest
 
-import harness
 from campaigns.torture import clients, report
 from campaigns.torture.history import FOREVER, OK, UNKNOWN, History, Operation
 from harness import rawclient
@@ -61,7 +60,3 @@ class Clients(unittest.TestCase):
                   ((10, OK), (11, OK), (12, UNKNOWN), (18, OK), (30, OK))]
         found = report.longest_without_write(writes, [(0.0, 9.0), (19.0, 29.0)])
         self.assertEqual((7, 11), found)
-
-
-if __name__ == '__main__':
-    harness.main()

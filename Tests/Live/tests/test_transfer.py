@@ -303,7 +303,3 @@ class Recipes(TransferCase):
         copy = self.copy()
         self.kazoo.Election(copy).run(lambda: won.extend(self.kazoo.get_children(copy)))
         self.assertEqual('0000000002', won[-1][-10:])
-
-
-if __name__ == '__main__':
-    harness.main()

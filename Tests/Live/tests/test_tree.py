@@ -308,7 +308,3 @@ class OnATerminal(TreeCase):
                 self.assertEqual(screen.wait_for_end(), 0 if isinstance(end, str) else 143)
                 self.assertEqual(termios.tcgetattr(screen.master), before)
                 self.assertTrue(screen.shown.endswith('\x1b[?25h\x1b[?1049l'), screen.shown[-80:])
-
-
-if __name__ == '__main__':
-    harness.main()

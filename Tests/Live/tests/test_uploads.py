@@ -205,7 +205,3 @@ class Compared(Uploads):
         status, answer = self.compare(b'hello')
         self.assertEqual(400, status)
         self.assertTrue(answer['error'].endswith('.'))
-
-
-if __name__ == '__main__':
-    harness.main()

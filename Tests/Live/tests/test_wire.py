@@ -37,7 +37,3 @@ class WireTests(harness.ServerCase):
         self.assertEqual(set(), set(known) & passed, f'listed in {name}, and does not differ')
         unlisted = sorted(set(reports) - set(known))
         self.assertEqual([], unlisted, '\n' + '\n'.join(f'{one}: {reports[one]}' for one in unlisted))
-
-
-if __name__ == '__main__':
-    harness.main()

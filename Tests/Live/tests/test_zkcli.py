@@ -123,7 +123,3 @@ def section_test(section):
 
 for name in (*SCRIPT, *RECONFIG_SCRIPT):
     setattr(ZkcliComparison, 'test_' + name, section_test(name))
-
-
-if __name__ == '__main__':
-    harness.main()
