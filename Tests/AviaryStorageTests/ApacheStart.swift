@@ -1,6 +1,7 @@
 import AviaryWire
 
 @testable import AviaryCore
+@testable import AviarySimulation
 @testable import AviaryStorage
 
 /// What a member of Apache's would make of a directory.
@@ -11,8 +12,8 @@ enum ApacheStart: Equatable {
     case refused(String)
     case started(TreeSnapshot, epoch: Int64)
 
-    init(_ disk: MemoryDisk) throws(StorageError) {
-        let files = MemoryFiles(disk: disk)
+    init(_ disk: SimulatedDisk) throws(StorageError) {
+        let files = SimulatedFiles(disk: disk)
         let entries = try files.list()
         let hasDamagedLog = entries.contains { $0.name.hasPrefix("log.") && LogFile($0) == nil }
         guard !hasDamagedLog else {
@@ -45,7 +46,7 @@ enum ApacheStart: Equatable {
     }
 
     private static func epoch(
-        after tree: TreeSnapshot, _ files: borrowing MemoryFiles
+        after tree: TreeSnapshot, _ files: borrowing SimulatedFiles
     ) throws(StorageError) -> ApacheStart {
         let logged = Int64(tree.zxid.epoch)
         var current = try EpochFiles.epoch("currentEpoch", in: files) ?? logged

@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import AviaryCore
+@testable import AviarySimulation
 @testable import AviaryStorage
 
 /// Copies of a server's files, also while it writes them.
@@ -56,7 +57,7 @@ struct BackupTests {
         let known = server.history.entries.count
         let files = MeddledFiles(disk: server.disk) { try server.work(1) }
         var backup = Backup(.init(recovery: settings, includesAll: seed % 3 == 0))
-        var target = MemoryFiles(disk: MemoryDisk())
+        var target = SimulatedFiles(disk: SimulatedDisk())
         let tree = try backup.make(of: files, logs: files, to: &target) {}
         let count = tree.lastProcessedZxid.rawValue
         #expect(count >= known)
@@ -96,19 +97,20 @@ extension Backup.Settings {
 
 /// Writes its log, snapshots and purges, in an order that follows from a seed.
 private final class WorkingServer {
-    let disk = MemoryDisk()
+    let disk = SimulatedDisk()
     private(set) var history: RandomHistory
-    private var log: TransactionLog<MemoryFiles>
-    private var store: SnapshotStore<MemoryFiles>
+    private var log: TransactionLog<SimulatedFiles>
+    private var store: SnapshotStore<SimulatedFiles>
     private var random: SeededRandom
 
     init(seed: UInt64) throws {
         history = RandomHistory(seed: seed)
         random = SeededRandom(seed: seed)
         log = TransactionLog(
-            files: MemoryFiles(disk: disk), preallocateBytes: seed % 2 == 0 ? 1 << 14 : 0,
+            files: SimulatedFiles(disk: disk), preallocateBytes: seed % 2 == 0 ? 1 << 14 : 0,
             sizeLimitBytes: 0, lastZxid: .zero)
-        store = SnapshotStore(files: MemoryFiles(disk: disk), logFiles: MemoryFiles(disk: disk))
+        store = SnapshotStore(
+            files: SimulatedFiles(disk: disk), logFiles: SimulatedFiles(disk: disk))
         try store.write(history.tree.snapshot)
     }
 
@@ -129,18 +131,18 @@ private final class WorkingServer {
 
 /// Files that are changed between two looks at them.
 private struct MeddledFiles: FileSystem, ~Copyable {
-    private var files: MemoryFiles
+    private var files: SimulatedFiles
     private let meddle: () throws -> Void
 
-    init(disk: MemoryDisk, meddle: @escaping () throws -> Void) {
-        files = MemoryFiles(disk: disk)
+    init(disk: SimulatedDisk, meddle: @escaping () throws -> Void) {
+        files = SimulatedFiles(disk: disk)
         self.meddle = meddle
     }
 
     var directory: String { "meddled" }
 
     private func change() throws(StorageError) {
-        do { try meddle() } catch { throw error as? StorageError ?? MemoryDisk.crash }
+        do { try meddle() } catch { throw error as? StorageError ?? SimulatedDisk.crash }
     }
 
     func list() throws(StorageError) -> [FileEntry] {
@@ -153,21 +155,21 @@ private struct MeddledFiles: FileSystem, ~Copyable {
         return try files.read(file, at: offset, count: count)
     }
 
-    mutating func create(_ file: String) throws(StorageError) { throw MemoryDisk.crash }
+    mutating func create(_ file: String) throws(StorageError) { throw SimulatedDisk.crash }
     mutating func write(_ bytes: RawSpan, to file: String, at offset: Int) throws(StorageError) {
-        throw MemoryDisk.crash
+        throw SimulatedDisk.crash
     }
     mutating func extend(_ file: String, to size: Int) throws(StorageError) {
-        throw MemoryDisk.crash
+        throw SimulatedDisk.crash
     }
     mutating func truncate(_ file: String, to size: Int) throws(StorageError) {
-        throw MemoryDisk.crash
+        throw SimulatedDisk.crash
     }
-    mutating func sync(_ file: String) throws(StorageError) { throw MemoryDisk.crash }
-    mutating func syncDirectory() throws(StorageError) { throw MemoryDisk.crash }
+    mutating func sync(_ file: String) throws(StorageError) { throw SimulatedDisk.crash }
+    mutating func syncDirectory() throws(StorageError) { throw SimulatedDisk.crash }
     mutating func rename(_ file: String, to name: String) throws(StorageError) {
-        throw MemoryDisk.crash
+        throw SimulatedDisk.crash
     }
-    mutating func remove(_ file: String) throws(StorageError) { throw MemoryDisk.crash }
+    mutating func remove(_ file: String) throws(StorageError) { throw SimulatedDisk.crash }
     mutating func close(_ file: String) throws(StorageError) {}
 }

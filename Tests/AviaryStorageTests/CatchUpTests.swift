@@ -2,26 +2,27 @@ import AviaryWire
 import Testing
 
 @testable import AviaryCore
+@testable import AviarySimulation
 @testable import AviaryStorage
 
 /// A member that is brought up to date, and whose directory goes to a server of Apache's at any point.
 struct CatchUpTests {
     /// A member that missed some epochs.
     private struct Member: ~Copyable {
-        let disk = MemoryDisk()
+        let disk = SimulatedDisk()
         var history = RandomHistory(seed: 1)
-        var log: TransactionLog<MemoryFiles>
-        var store: SnapshotStore<MemoryFiles>
-        var epochFiles: MemoryFiles
+        var log: TransactionLog<SimulatedFiles>
+        var store: SnapshotStore<SimulatedFiles>
+        var epochFiles: SimulatedFiles
 
         /// With entries of epoch 1.
         init() throws {
             log = TransactionLog(
-                files: MemoryFiles(disk: disk), preallocateBytes: 4096, sizeLimitBytes: 0,
+                files: SimulatedFiles(disk: disk), preallocateBytes: 4096, sizeLimitBytes: 0,
                 lastZxid: .zero)
             store = SnapshotStore(
-                files: MemoryFiles(disk: disk), logFiles: MemoryFiles(disk: disk))
-            epochFiles = MemoryFiles(disk: disk)
+                files: SimulatedFiles(disk: disk), logFiles: SimulatedFiles(disk: disk))
+            epochFiles = SimulatedFiles(disk: disk)
             try store.write(RandomHistory.tree(after: []).snapshot)
             try EpochFiles.save(accepted: 1, current: 1, in: &epochFiles)
             try append(5, ofEpoch: 1)
@@ -64,7 +65,7 @@ struct CatchUpTests {
                     try body(&member)
                     isDone = true
                 } catch {
-                    try #require(error.message.hasPrefix(MemoryDisk.crash.message), "\(error)")
+                    try #require(error.message.hasPrefix(SimulatedDisk.crash.message), "\(error)")
                 }
                 var random = SeededRandom(seed: seed &* 1000 &+ UInt64(operations))
                 member.disk.crash(&random)
@@ -105,7 +106,7 @@ struct CatchUpTests {
             #expect(isEntered || found.epoch == Int64(entries[found.count - 1].header.zxid.epoch))
             epochs.insert(found.epoch)
             // Aviary sees it in the same way.
-            let files = MemoryFiles(disk: member.disk)
+            let files = SimulatedFiles(disk: member.disk)
             let loaded = try EpochFiles.load(last: entries[found.count - 1].header.zxid, in: files)
             #expect(loaded.current == found.epoch)
         }
@@ -187,8 +188,8 @@ struct CatchUpTests {
                 #expect(start == .started(snapshot, epoch: 1))
             }
             // Aviary completes it.
-            var files = MemoryFiles(disk: member.disk)
-            var logFiles = MemoryFiles(disk: member.disk)
+            var files = SimulatedFiles(disk: member.disk)
+            var logFiles = SimulatedFiles(disk: member.disk)
             let tree = try Recovered(&files, &logFiles, asMember: true).tree.snapshot
             #expect(same(tree, snapshot) || ApacheStart.started(tree, epoch: 1) == before)
             #expect(try member.start() == .started(tree, epoch: 1))

@@ -3,6 +3,7 @@ import Foundation
 import Testing
 
 @testable import AviaryCore
+@testable import AviarySimulation
 @testable import AviaryStorage
 
 /// Log and snapshots over a disk that loses what was not synced.
@@ -11,7 +12,7 @@ struct CrashTests {
     private struct Life: ~Copyable {
         var history: RandomHistory
         var random: SeededRandom
-        let disk = MemoryDisk()
+        let disk = SimulatedDisk()
         /// Entries that were flushed before the last crash.
         var acknowledged = 0
         /// Whether the disk fails between crashes too.
@@ -26,8 +27,8 @@ struct CrashTests {
         /// Recovers, and goes on until a crash.
         mutating func run() throws {
             do throws(StorageError) {
-                var files = MemoryFiles(disk: disk)
-                var logFiles = MemoryFiles(disk: disk)
+                var files = SimulatedFiles(disk: disk)
+                var logFiles = SimulatedFiles(disk: disk)
                 let recovered = try Recovered(&files, &logFiles)
                 check(recovered)
                 if recovered.recovery.isNew {
@@ -36,7 +37,7 @@ struct CrashTests {
                 }
                 try work()
             } catch {
-                #expect(error.message.hasPrefix(MemoryDisk.crash.message))
+                #expect(error.message.hasPrefix(SimulatedDisk.crash.message))
             }
         }
 
@@ -52,18 +53,18 @@ struct CrashTests {
             acknowledged = count
         }
 
-        private func store() -> SnapshotStore<MemoryFiles> {
-            SnapshotStore(files: MemoryFiles(disk: disk), logFiles: MemoryFiles(disk: disk))
+        private func store() -> SnapshotStore<SimulatedFiles> {
+            SnapshotStore(files: SimulatedFiles(disk: disk), logFiles: SimulatedFiles(disk: disk))
         }
 
         private mutating func work() throws(StorageError) {
             var log = TransactionLog(
-                files: MemoryFiles(disk: disk),
+                files: SimulatedFiles(disk: disk),
                 preallocateBytes: [0, 4096, 65536][random.below(3)],
                 sizeLimitBytes: [0, 30000][random.below(2)],
                 lastZxid: history.tree.lastProcessedZxid)
             var store = store()
-            if hasFaults { disk.faults = SeededRandom(seed: random.next()) }
+            if hasFaults { disk.injectFaults(oneIn: 12, seed: random.next()) }
             for _ in 0..<60 {
                 let first = history.entries.count
                 history.extend(by: 1 + random.below(4))
@@ -80,10 +81,10 @@ struct CrashTests {
                     if step == 1 { try store.purge(keeping: 2) }
                 } catch {
                     // A snapshot or a purge that fails is left for the next time.
-                    if error == MemoryDisk.crash { throw error }
+                    if error == SimulatedDisk.crash { throw error }
                 }
             }
-            throw MemoryDisk.crash
+            throw SimulatedDisk.crash
         }
 
         /// As the log thread does: what went wrong is tried again, for the disk may come back.
@@ -94,7 +95,7 @@ struct CrashTests {
                 do throws(StorageError) {
                     return try body()
                 } catch {
-                    if !error.message.hasPrefix(MemoryDisk.fault.message) { throw error }
+                    if !error.message.hasPrefix(SimulatedDisk.fault.message) { throw error }
                 }
             }
         }
@@ -128,20 +129,20 @@ struct CrashTests {
     }
 
     @Test func `what an error left in doubt is written anew, behind what is certain`() throws {
-        let disk = MemoryDisk()
+        let disk = SimulatedDisk()
         let history = RandomHistory(seed: 1, count: 6)
         var store = SnapshotStore(
-            files: MemoryFiles(disk: disk), logFiles: MemoryFiles(disk: disk))
+            files: SimulatedFiles(disk: disk), logFiles: SimulatedFiles(disk: disk))
         try store.write(RandomHistory.tree(after: []).snapshot)
         var log = TransactionLog(
-            files: MemoryFiles(disk: disk), preallocateBytes: 4096, sizeLimitBytes: 0,
+            files: SimulatedFiles(disk: disk), preallocateBytes: 4096, sizeLimitBytes: 0,
             lastZxid: .zero)
         log.append(history.entries[..<3])
         try log.flush()
         log.append(history.entries[3..<4])
         // The write goes well, the sync does not.
         disk.operationsLeft = 1
-        #expect(throws: MemoryDisk.crash) { try log.flush() }
+        #expect(throws: SimulatedDisk.crash) { try log.flush() }
         disk.operationsLeft = nil
         log.append(history.entries[4...])
         try log.flush()
@@ -150,8 +151,8 @@ struct CrashTests {
 
         var random = SeededRandom(seed: 1)
         disk.crash(&random)
-        var files = MemoryFiles(disk: disk)
-        var logFiles = MemoryFiles(disk: disk)
+        var files = SimulatedFiles(disk: disk)
+        var logFiles = SimulatedFiles(disk: disk)
         let recovered = try Recovered(&files, &logFiles)
         #expect(Int(recovered.tree.lastProcessedZxid.rawValue) == history.entries.count)
         #expect(same(recovered.tree.snapshot, history.tree.snapshot))

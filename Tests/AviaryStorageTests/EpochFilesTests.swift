@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import AviaryCore
+@testable import AviarySimulation
 @testable import AviaryStorage
 
 /// The files with a member's epochs, read as at a start and written so that no crash harms them.
@@ -163,8 +164,8 @@ struct EpochFilesTests {
     }
 
     /// The epochs on a disk, as a start of a member with an empty log would find them.
-    private func epochs(on disk: MemoryDisk) throws -> Epochs {
-        try EpochFiles.load(last: .zero, in: MemoryFiles(disk: disk))
+    private func epochs(on disk: SimulatedDisk) throws -> Epochs {
+        try EpochFiles.load(last: .zero, in: SimulatedFiles(disk: disk))
     }
 
     @Test func `H.14: a crash leaves the old epochs or the new ones, and accepted comes first`()
@@ -174,8 +175,8 @@ struct EpochFilesTests {
         for seed in 1...60 {
             for operations in 0..<16 {
                 var random = SeededRandom(seed: UInt64(seed))
-                let disk = MemoryDisk()
-                var files = MemoryFiles(disk: disk)
+                let disk = SimulatedDisk()
+                var files = SimulatedFiles(disk: disk)
                 try EpochFiles.save(accepted: 9, current: 8, in: &files)
                 disk.operationsLeft = operations
                 var isSaved = false
@@ -183,7 +184,7 @@ struct EpochFilesTests {
                     try EpochFiles.save(accepted: 10, current: 10, in: &files)
                     isSaved = true
                 } catch {
-                    #expect(error == MemoryDisk.crash)
+                    #expect(error == SimulatedDisk.crash)
                 }
                 disk.crash(&random)
                 let found = try epochs(on: disk)
@@ -204,17 +205,16 @@ struct EpochFilesTests {
     @Test func `saving that failed can be tried again, and is safe only then`() throws {
         for seed in 1...200 {
             var random = SeededRandom(seed: UInt64(seed))
-            let disk = MemoryDisk()
-            var files = MemoryFiles(disk: disk)
+            let disk = SimulatedDisk()
+            var files = SimulatedFiles(disk: disk)
             try EpochFiles.save(accepted: 1, current: 1, in: &files)
-            disk.faults = SeededRandom(seed: UInt64(seed))
-            disk.operationsPerFault = 4
+            disk.injectFaults(oneIn: 4, seed: UInt64(seed))
             while true {
                 do throws(StorageError) {
                     try EpochFiles.save(accepted: 2, current: 2, in: &files)
                     break
                 } catch {
-                    #expect(error.message == MemoryDisk.fault.message)
+                    #expect(error.message == SimulatedDisk.fault.message)
                 }
             }
             disk.crash(&random)

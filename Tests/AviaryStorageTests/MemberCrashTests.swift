@@ -4,6 +4,7 @@ import NIOCore
 import Testing
 
 @testable import AviaryCore
+@testable import AviarySimulation
 @testable import AviaryStorage
 
 /// A member of an ensemble over a disk that loses what was not synced: its log is truncated and
@@ -17,7 +18,7 @@ struct MemberCrashTests {
 
     private struct Life: ~Copyable {
         var random: SeededRandom
-        let disk = MemoryDisk()
+        let disk = SimulatedDisk()
         let hasFaults: Bool
         var entries: [LogEntry] = []
         /// What a crash may leave now.
@@ -45,8 +46,8 @@ struct MemberCrashTests {
                 try work()
             } catch {
                 let isExpected =
-                    error.message.hasPrefix(MemoryDisk.crash.message)
-                    || error.message.hasPrefix(MemoryDisk.fault.message)
+                    error.message.hasPrefix(SimulatedDisk.crash.message)
+                    || error.message.hasPrefix(SimulatedDisk.fault.message)
                 #expect(isExpected, "seed \(seed), \(trace): \(error)")
                 trace.append("crash")
             }
@@ -60,8 +61,8 @@ struct MemberCrashTests {
             settings.historyLimit = 10
             settings.keepsOrphans = true
             var recovery = Recovery(settings)
-            var files = MemoryFiles(disk: disk)
-            var logFiles = MemoryFiles(disk: disk)
+            var files = SimulatedFiles(disk: disk)
+            var logFiles = SimulatedFiles(disk: disk)
             let tree = try recovery.recover(snapshots: &files, logs: &logFiles)
             check(tree.snapshot, recovery)
             floor = recovery.floor
@@ -113,18 +114,18 @@ struct MemberCrashTests {
 
         // MARK: Work
 
-        private func store() -> SnapshotStore<MemoryFiles> {
-            SnapshotStore(files: MemoryFiles(disk: disk), logFiles: MemoryFiles(disk: disk))
+        private func store() -> SnapshotStore<SimulatedFiles> {
+            SnapshotStore(files: SimulatedFiles(disk: disk), logFiles: SimulatedFiles(disk: disk))
         }
 
         private mutating func work() throws(StorageError) {
             var log = TransactionLog(
-                files: MemoryFiles(disk: disk),
+                files: SimulatedFiles(disk: disk),
                 preallocateBytes: [0, 4096][random.below(2)],
                 sizeLimitBytes: [0, 3000][random.below(2)],
                 lastZxid: entries.last?.header.zxid ?? .zero)
             var store = store()
-            if hasFaults { disk.faults = SeededRandom(seed: random.next()) }
+            if hasFaults { disk.injectFaults(oneIn: 12, seed: random.next()) }
             for _ in 0..<40 {
                 let step = random.below(12)
                 trace.append("\(step)@\(entries.last?.header.zxid ?? .zero)")
@@ -140,17 +141,18 @@ struct MemberCrashTests {
                 default: try install(&log, &store)
                 }
             }
-            throw MemoryDisk.crash
+            throw SimulatedDisk.crash
         }
 
         private mutating func append(
-            _ count: Int, to log: inout TransactionLog<MemoryFiles>, beginning epoch: Int64? = nil
+            _ count: Int, to log: inout TransactionLog<SimulatedFiles>,
+            beginning epoch: Int64? = nil
         ) throws(StorageError) {
             var history = RandomHistory(seed: random.next(), after: entries)
             if let epoch { history.begin(epoch: epoch) }
             history.extend(by: count)
             for entry in history.entries[entries.count...] {
-                var files = MemoryFiles(disk: disk)
+                var files = SimulatedFiles(disk: disk)
                 left.insert(Int64(log.lastZxid.epoch))
                 try untilDone { () throws(StorageError) in
                     try log.enterEpoch(of: entry.header.zxid, announcingIn: &files)
@@ -165,7 +167,7 @@ struct MemberCrashTests {
 
         /// As a learner does: accept, append, and only then enter.
         private mutating func enterEpoch(
-            _ log: inout TransactionLog<MemoryFiles>
+            _ log: inout TransactionLog<SimulatedFiles>
         ) throws(StorageError) {
             let epoch = epochs.accepted + 1
             try save(Epochs(accepted: epoch, current: epochs.current))
@@ -176,7 +178,7 @@ struct MemberCrashTests {
 
         private mutating func save(_ new: Epochs) throws(StorageError) {
             saving = [new]
-            var files = MemoryFiles(disk: disk)
+            var files = SimulatedFiles(disk: disk)
             try untilDone { () throws(StorageError) in
                 try EpochFiles.save(accepted: new.accepted, current: new.current, in: &files)
             }
@@ -185,7 +187,8 @@ struct MemberCrashTests {
         }
 
         private mutating func truncate(
-            _ log: inout TransactionLog<MemoryFiles>, _ store: inout SnapshotStore<MemoryFiles>
+            _ log: inout TransactionLog<SimulatedFiles>,
+            _ store: inout SnapshotStore<SimulatedFiles>
         ) throws(StorageError) {
             let lowest = entries.firstIndex { $0.header.zxid >= floor } ?? entries.count
             if lowest == entries.count { return }
@@ -208,7 +211,8 @@ struct MemberCrashTests {
         }
 
         private mutating func install(
-            _ log: inout TransactionLog<MemoryFiles>, _ store: inout SnapshotStore<MemoryFiles>
+            _ log: inout TransactionLog<SimulatedFiles>,
+            _ store: inout SnapshotStore<SimulatedFiles>
         ) throws(StorageError) {
             // Some of what is here, and then something else: older or newer than the log.
             let common = Array(entries.prefix(random.below(entries.count + 1)))
@@ -239,7 +243,7 @@ struct MemberCrashTests {
                 do throws(StorageError) {
                     return try body()
                 } catch {
-                    let isFault = error.message.hasPrefix(MemoryDisk.fault.message)
+                    let isFault = error.message.hasPrefix(SimulatedDisk.fault.message)
                     if !isFault || random.below(6) == 0 { throw error }
                 }
             }

@@ -4,11 +4,12 @@ import Testing
 import Zab
 
 @testable import AviaryCore
+@testable import AviarySimulation
 @testable import AviaryStorage
 
 /// What server 1 of three makes of its files.
 struct MemberStartupTests {
-    private let disk = MemoryDisk()
+    private let disk = SimulatedDisk()
     private static let id = HistoryID(value: 55, epoch: 1)
 
     private static func members(_ ids: Int64..., version: Int64 = 0) -> StoredMembership {
@@ -21,8 +22,8 @@ struct MemberStartupTests {
         listed: StoredMembership = members(1, 2, 3), isDry: Bool = false,
         _ change: (inout MemberStartup.Settings) -> Void = { _ in }
     ) throws(StorageError) -> MemberStartup {
-        var files = MemoryFiles(disk: disk)
-        var logs = MemoryFiles(disk: disk)
+        var files = SimulatedFiles(disk: disk)
+        var logs = SimulatedFiles(disk: disk)
         var settings = MemberStartup.Settings(
             server: ServerID(1), listed: listed, recovery: .init(hashSeed: 7))
         settings.former = try FormerMembers(in: files)
@@ -40,7 +41,7 @@ struct MemberStartupTests {
     /// What a learner stores of a leader of epoch 1, in that order.
     private func follow(_ startup: MemberStartup) throws(StorageError) {
         var state = startup.state
-        var files = MemoryFiles(disk: disk)
+        var files = SimulatedFiles(disk: disk)
         try EpochFiles.save(accepted: 1, current: 0, in: &files)
         var summary = LogSummary(last: .zero, committed: .zero)
         summary.lineage.append(Lineage.Epoch(number: 1, nonce: 55, base: .zero))
@@ -48,7 +49,8 @@ struct MemberStartupTests {
         try state.save(summary, in: &files)
         var tree = DataTree(hashSeed: 1, extendedTypes: false)
         tree.beginEpoch(1)
-        var store = SnapshotStore(files: MemoryFiles(disk: disk), logFiles: MemoryFiles(disk: disk))
+        var store = SnapshotStore(
+            files: SimulatedFiles(disk: disk), logFiles: SimulatedFiles(disk: disk))
         try store.write(tree.snapshot)
         try EpochFiles.save(accepted: 1, current: 1, in: &files)
         try state.finishRecovery(in: &files)
@@ -65,7 +67,7 @@ struct MemberStartupTests {
         throws
     {
         _ = try start()
-        var files = MemoryFiles(disk: disk)
+        var files = SimulatedFiles(disk: disk)
         try RecoveringFile.noteEnsembleExists(in: &files)
         for _ in 0..<2 { #expect(try start().recovered.condition == .recovering(hadData: true)) }
     }
@@ -83,7 +85,7 @@ struct MemberStartupTests {
             var random = SeededRandom(seed: UInt64(operations))
             test.disk.crash(&random)
             let hasEntered =
-                try EpochFiles.epoch("currentEpoch", in: MemoryFiles(disk: test.disk)) == 1
+                try EpochFiles.epoch("currentEpoch", in: SimulatedFiles(disk: test.disk)) == 1
             let recovered = try test.start().recovered
             #expect(
                 hasEntered || recovered.condition.standing == .recovering, "after \(operations)")
@@ -97,7 +99,7 @@ struct MemberStartupTests {
 
     @Test func `a member that has lost its lineage is recovering, and keeps its log`() throws {
         try follow(start())
-        var files = MemoryFiles(disk: disk)
+        var files = SimulatedFiles(disk: disk)
         try files.remove(LineageFile.name)
         let recovered = try start().recovered
         #expect(
@@ -107,7 +109,7 @@ struct MemberStartupTests {
 
     @Test func `a damaged member changes no file, and keeps its history id`() throws {
         try follow(start())
-        var files = MemoryFiles(disk: disk)
+        var files = SimulatedFiles(disk: disk)
         try files.truncate("snapshot.100000000", to: 30)
         let before = disk.sizes
         let startup = try start()
@@ -118,7 +120,7 @@ struct MemberStartupTests {
     /// It crashed before its first heartbeat, and its damaged log may have the only copy of a write.
     @Test func `a damaged member without a commit point follows no other history`() throws {
         try follow(start())
-        var files = MemoryFiles(disk: disk)
+        var files = SimulatedFiles(disk: disk)
         try files.truncate("snapshot.100000000", to: 30)
         try files.create("log.100000001")
         let known = try #require(try start().repair?.known)
@@ -129,7 +131,7 @@ struct MemberStartupTests {
     }
 
     @Test func `a corrupt history id counts as missing`() throws {
-        var files = MemoryFiles(disk: disk)
+        var files = SimulatedFiles(disk: disk)
         try HistoryFile.save(Self.id, in: &files)
         let bytes = try files.read(HistoryFile.name, at: 0, count: 100)
         for offset in bytes.indices {
@@ -142,7 +144,7 @@ struct MemberStartupTests {
 
     @Test func `a zoo.cfg that makes one of three the only voter begins a history, once`() throws {
         try follow(start())
-        var files = MemoryFiles(disk: disk)
+        var files = SimulatedFiles(disk: disk)
         try Self.members(1, 2, 3, version: 1 << 32).save(to: &files)
         let id = try start(listed: Self.members(1)).recovered.history
         #expect(id != nil && id != Self.id)
@@ -152,7 +154,7 @@ struct MemberStartupTests {
 
     @Test func `a proposal to go on alone begins no history`() throws {
         try follow(start())
-        var files = MemoryFiles(disk: disk)
+        var files = SimulatedFiles(disk: disk)
         let (all, alone) = (
             Self.members(1, 2, 3, version: 1 << 32), Self.members(1, version: 1 << 32 | 5)
         )
@@ -169,7 +171,7 @@ struct MemberStartupTests {
         var former = Self.members(1, 2, 3)
         former.update(
             committed: Self.members(1, 4, 5, version: 1 << 32 | 9).committed, proposed: nil)
-        var files = MemoryFiles(disk: disk)
+        var files = SimulatedFiles(disk: disk)
         try former.save(to: &files, named: FormerMembers.name)
         let voters = listed.map { ServerID($0) }
         let startup = try start(
@@ -182,7 +184,7 @@ struct MemberStartupTests {
         try follow(start())
         var former = Self.members(1, 2, 3)
         former.update(committed: Self.members(1, 4, 5, version: 9).committed, proposed: nil)
-        var files = MemoryFiles(disk: disk)
+        var files = SimulatedFiles(disk: disk)
         try former.save(to: &files, named: FormerMembers.name)
         #expect(try start().membership.committed == former.committed)
     }
@@ -190,7 +192,7 @@ struct MemberStartupTests {
     @Test func `former members never let an empty member serve alone`() throws {
         var former = Self.members(1, 2, 3)
         former.update(committed: Self.members(1, version: 1 << 32 | 9).committed, proposed: nil)
-        var files = MemoryFiles(disk: disk)
+        var files = SimulatedFiles(disk: disk)
         try former.save(to: &files, named: FormerMembers.name)
         #expect(try start().membership.committed.voters.count == 3)
     }

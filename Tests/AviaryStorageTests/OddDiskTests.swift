@@ -3,22 +3,23 @@ import TestSupport
 import Testing
 
 @testable import AviaryCore
+@testable import AviarySimulation
 @testable import AviaryStorage
 
 /// Disks that do less than they should, with directories on which Apache's server starts.
 struct OddDiskTests {
     /// A server's directory in memory, as a kill leaves it.
     private struct Sample: ~Copyable {
-        let disk = MemoryDisk()
+        let disk = SimulatedDisk()
         let history: RandomHistory
 
         /// With snapshots before the first entry and after the tenth.
         init(count: Int, preallocating bytes: Int = 4096) throws {
             history = RandomHistory(seed: 1, count: count)
             var store = SnapshotStore(
-                files: MemoryFiles(disk: disk), logFiles: MemoryFiles(disk: disk))
+                files: SimulatedFiles(disk: disk), logFiles: SimulatedFiles(disk: disk))
             var log = TransactionLog(
-                files: MemoryFiles(disk: disk), preallocateBytes: bytes, sizeLimitBytes: 0,
+                files: SimulatedFiles(disk: disk), preallocateBytes: bytes, sizeLimitBytes: 0,
                 lastZxid: .zero)
             for end in [0, 10] {
                 try store.write(RandomHistory.tree(after: history.entries[..<end]).snapshot)
@@ -28,8 +29,8 @@ struct OddDiskTests {
         }
 
         func recover() throws(StorageError) -> Recovered {
-            var files = MemoryFiles(disk: disk)
-            var logFiles = MemoryFiles(disk: disk)
+            var files = SimulatedFiles(disk: disk)
+            var logFiles = SimulatedFiles(disk: disk)
             return try Recovered(&files, &logFiles)
         }
     }
@@ -51,7 +52,7 @@ struct OddDiskTests {
         var history = RandomHistory(seed: 2, after: sample.history.entries)
         history.extend(by: 2)
         var log = TransactionLog(
-            files: MemoryFiles(disk: sample.disk), preallocateBytes: 0, sizeLimitBytes: 0,
+            files: SimulatedFiles(disk: sample.disk), preallocateBytes: 0, sizeLimitBytes: 0,
             lastZxid: Zxid(12))
         log.append(history.entries[12...])
         try log.flush()
@@ -63,7 +64,7 @@ struct OddDiskTests {
         throws
     {
         let sample = try Sample(count: 12, preallocating: 0)
-        var files = MemoryFiles(disk: sample.disk)
+        var files = SimulatedFiles(disk: sample.disk)
         let size = try #require(sample.disk.sizes["log.1"])
         try files.truncate("log.1", to: size - 1)
         sample.disk.foreign = ["log.1"]
@@ -89,7 +90,7 @@ struct OddDiskTests {
             ])
         // It does not keep old files from being purged either.
         var store = SnapshotStore(
-            files: MemoryFiles(disk: sample.disk), logFiles: MemoryFiles(disk: sample.disk))
+            files: SimulatedFiles(disk: sample.disk), logFiles: SimulatedFiles(disk: sample.disk))
         try store.write(sample.history.tree.snapshot)
         try store.purge(keeping: 1)
         let snapshots = sample.disk.sizes.keys.filter { $0.hasPrefix("snapshot.") }
@@ -103,10 +104,10 @@ struct OddDiskTests {
         let sample = try Sample(count: 12)
         let later = RandomHistory(seed: 1, count: 20).tree.snapshot
         var store = SnapshotStore(
-            files: MemoryFiles(disk: sample.disk), logFiles: MemoryFiles(disk: sample.disk))
+            files: SimulatedFiles(disk: sample.disk), logFiles: SimulatedFiles(disk: sample.disk))
         try store.write(later)
         if isDamaged {
-            var files = MemoryFiles(disk: sample.disk)
+            var files = SimulatedFiles(disk: sample.disk)
             try files.truncate("snapshot.14", to: 100)
         } else {
             sample.disk.unreadable = ["snapshot.14"]
@@ -130,14 +131,14 @@ struct OddDiskTests {
             let sample = try Sample(count: 12, preallocating: 0)
             // A write that went well, and a kill before the sync.
             var log = TransactionLog(
-                files: MemoryFiles(disk: sample.disk), preallocateBytes: 0, sizeLimitBytes: 0,
+                files: SimulatedFiles(disk: sample.disk), preallocateBytes: 0, sizeLimitBytes: 0,
                 lastZxid: Zxid(12))
             var history = RandomHistory(seed: 2, after: sample.history.entries)
             history.extend(by: 3)
             log.append(history.entries[12...])
             // The header takes four: create, write, sync, and the directory's sync.
             sample.disk.operationsLeft = 5
-            #expect(throws: MemoryDisk.crash) { try log.flush() }
+            #expect(throws: SimulatedDisk.crash) { try log.flush() }
             sample.disk.operationsLeft = nil
             let found = try sample.recover().tree.snapshot
             #expect(same(found, history.tree.snapshot))

@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import AviaryCore
+@testable import AviarySimulation
 @testable import AviaryStorage
 
 /// What a leader's history has taken the place of.
@@ -154,12 +155,13 @@ struct ReplacedFilesTests {
     }
 
     @Test func `they go when a snapshot of the leader has no other room`() throws {
-        let disk = MemoryDisk()
+        let disk = SimulatedDisk()
         var store = SnapshotStore(
-            files: MemoryFiles(disk: disk), logFiles: MemoryFiles(disk: disk))
+            files: SimulatedFiles(disk: disk), logFiles: SimulatedFiles(disk: disk))
         try store.write(RandomHistory.tree(after: []).snapshot)
         var log = TransactionLog(
-            files: MemoryFiles(disk: disk), preallocateBytes: 0, sizeLimitBytes: 0, lastZxid: .zero)
+            files: SimulatedFiles(disk: disk), preallocateBytes: 0, sizeLimitBytes: 0,
+            lastZxid: .zero)
         log.append(RandomHistory(seed: 1, count: 300).entries)
         let received = RandomHistory(seed: 2, count: 40)
         try log.replace(with: received.tree.snapshot, in: &store)
@@ -167,7 +169,7 @@ struct ReplacedFilesTests {
         history.extend(by: 5)
         log.append(history.entries[40...])
         try log.flush()
-        disk.capacity = disk.sizes.values.reduce(0, +)
+        disk.capacityBytes = disk.sizes.values.reduce(0, +)
         let last = RandomHistory(seed: 4, count: 50)
         try log.replace(with: last.tree.snapshot, in: &store)
         let names = disk.sizes.keys.sorted()

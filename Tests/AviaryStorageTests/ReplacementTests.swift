@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import AviaryCore
+@testable import AviarySimulation
 @testable import AviaryStorage
 
 /// A snapshot from a leader in the place of everything.
@@ -65,18 +66,20 @@ struct ReplacementTests {
                 acl: ACL.openToAll, stat: StatPersisted())
         }
         tree.finishLoading(zxid: Zxid(7))
-        let disk = MemoryDisk()
-        var store = SnapshotStore(files: MemoryFiles(disk: disk), logFiles: MemoryFiles(disk: disk))
+        let disk = SimulatedDisk()
+        var store = SnapshotStore(
+            files: SimulatedFiles(disk: disk), logFiles: SimulatedFiles(disk: disk))
         var log = TransactionLog(
-            files: MemoryFiles(disk: disk), preallocateBytes: 0, sizeLimitBytes: 0, lastZxid: .zero)
+            files: SimulatedFiles(disk: disk), preallocateBytes: 0, sizeLimitBytes: 0,
+            lastZxid: .zero)
         var reports = 0
         disk.operationsLeft = 150
         try log.replace(with: tree.snapshot, in: &store) { _ in reports += 1 }
         #expect(reports == 100)
         var random = SeededRandom(seed: 1)
         disk.crash(&random)
-        var files = MemoryFiles(disk: disk)
-        var logFiles = MemoryFiles(disk: disk)
+        var files = SimulatedFiles(disk: disk)
+        var logFiles = SimulatedFiles(disk: disk)
         let recovered = try Recovered(&files, &logFiles)
         #expect(same(recovered.tree.snapshot, tree.snapshot))
     }
@@ -197,15 +200,15 @@ struct ReplacementTests {
     }
 
     @Test func `a replacement completes the one before it that failed`() throws {
-        let disk = MemoryDisk()
+        let disk = SimulatedDisk()
         let history = RandomHistory(seed: 1, count: 20)
         let received = RandomHistory(seed: 6, count: 12)
         for operations in 0..<60 {
             var store = SnapshotStore(
-                files: MemoryFiles(disk: disk), logFiles: MemoryFiles(disk: disk))
+                files: SimulatedFiles(disk: disk), logFiles: SimulatedFiles(disk: disk))
             try store.write(RandomHistory.tree(after: []).snapshot)
             var log = TransactionLog(
-                files: MemoryFiles(disk: disk), preallocateBytes: 0, sizeLimitBytes: 0,
+                files: SimulatedFiles(disk: disk), preallocateBytes: 0, sizeLimitBytes: 0,
                 lastZxid: .zero)
             log.append(history.entries)
             try log.flush()
@@ -213,13 +216,13 @@ struct ReplacementTests {
             do throws(StorageError) {
                 try log.replace(with: received.tree.snapshot, in: &store)
             } catch {
-                #expect(error.message.hasPrefix(MemoryDisk.crash.message))
+                #expect(error.message.hasPrefix(SimulatedDisk.crash.message))
             }
             disk.operationsLeft = nil
             try log.replace(with: received.tree.snapshot, in: &store)
             let names = disk.sizes.keys.filter { !$0.hasPrefix("replaced.") }
             #expect(names == ["snapshot.c"])
-            var files = MemoryFiles(disk: disk)
+            var files = SimulatedFiles(disk: disk)
             try files.remove("snapshot.c")
         }
     }

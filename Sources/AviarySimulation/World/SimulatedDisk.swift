@@ -31,16 +31,27 @@ final class SimulatedDisk {
     private var durableNames: [Name] = []
     /// The directory's entries after each change since the last sync.
     private var nameChanges: [[Name]] = []
-    private var random: SeededRandom
+    /// Decides which operations fail, and which changes survive a crash.
+    var random: SeededRandom
     /// How many operations succeed before the power fails; nil for no limit.
     var operationsLeft: Int?
     /// One in this many operations fails; nil disables such faults.
     var operationsPerFault: Int?
+    /// Whether those faults include periods in which no file can grow.
+    var fillsUp = false
+    private var isFull = false
+    /// The total size of the files at which none can grow; nil for no limit.
+    var capacityBytes: Int?
+    /// Files of another user, which can be read, renamed and removed, but not written.
+    var foreign: Set<String> = []
+    /// Files on bad sectors.
+    var unreadable: Set<String> = []
     /// An injected bug (see `Sabotage`): fsync does nothing.
     var ignoresSyncs = false
 
     static let crash = StorageError(.failed, "the simulation pulled the plug")
     static let fault = StorageError(.failed, "the simulation broke the disk")
+    private static let full = StorageError(.failed, fault.message, isOutOfSpace: true)
 
     init(directory: String, seed: UInt64) {
         self.directory = directory
@@ -86,6 +97,7 @@ final class SimulatedDisk {
         for name in names { inodes[name.inode] = crashed(inodes[name.inode]) }
         operationsLeft = nil
         operationsPerFault = nil
+        isFull = false
     }
 
     private func crashed(_ inode: Inode) -> Inode {
@@ -124,7 +136,19 @@ final class SimulatedDisk {
     /// Randomly decides whether the current operation fails.
     private func hasFault() -> Bool {
         guard let operationsPerFault else { return false }
+        if fillsUp, random.below(2 * operationsPerFault) == 0 { isFull.toggle() }
         return random.below(operationsPerFault) == 0
+    }
+
+    private func hasSpace(for change: Change, to inode: Int) -> Bool {
+        let end =
+            switch change {
+            case .write(let data, let offset): offset + data.count
+            case .resize(let size): size
+            }
+        if end <= inodes[inode].bytes.count { return true }
+        if let capacityBytes, entries.reduce(0, { $0 + $1.size }) >= capacityBytes { return false }
+        return !isFull
     }
 
     private func inode(_ file: String) throws(StorageError) -> Int {
@@ -136,6 +160,7 @@ final class SimulatedDisk {
 
     private func change(_ file: String, _ change: Change) throws(StorageError) {
         try spend()
+        if foreign.contains(file) { throw StorageError(.failed, "\(file) is another user's") }
         let inode = try inode(file)
         var change = change
         let isFaulty = hasFault()
@@ -143,6 +168,8 @@ final class SimulatedDisk {
             // Part of a failed write may still reach the file.
             guard case .write(let data, let offset) = change else { throw Self.fault }
             change = .write(Array(data.prefix(random.below(data.count + 1))), at: offset)
+        } else if !hasSpace(for: change, to: inode) {
+            throw Self.full
         }
         Self.apply(change, to: &inodes[inode].bytes)
         inodes[inode].changes.append(change)
@@ -176,7 +203,8 @@ extension SimulatedDisk {
     fileprivate func read(
         _ file: String, _ offset: Int, _ count: Int
     ) throws(StorageError) -> [UInt8] {
-        Array(inodes[try inode(file)].bytes.dropFirst(offset).prefix(count))
+        if unreadable.contains(file) { throw StorageError(.failed, "\(file) is on a bad sector") }
+        return Array(inodes[try inode(file)].bytes.dropFirst(offset).prefix(count))
     }
 
     fileprivate func write(_ data: [UInt8], _ file: String, _ offset: Int) throws(StorageError) {
