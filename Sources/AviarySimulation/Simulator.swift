@@ -101,6 +101,7 @@ package final class Simulator {
         }
         network = Network(nodes: knobs.members + knobs.clients, members: knobs.members)
         checker = ProtocolChecker(knobs)
+        checker.allowsDiskBypass = sabotage != .waitsForOwnDisk
         self.random = random
         if knobs.hasExternalClients { return }
         clients = (0..<knobs.clients).map { SimulatedClient($0, knobs, seed: self.random.next()) }

@@ -122,7 +122,31 @@ struct ProtocolCheckerTests {
         #expect(checker.violation?.invariant == .globalPrimaryOrder)
     }
 
+    @Test func `a leader that skips a zxid violates LocalPrimaryOrder`() {
+        var checker = ProtocolChecker.ofThree()
+        checker.write(a1, by: 0)
+        checker.write(a3, by: 0)
+        checker.applied(upTo: a3, by: 0)
+        #expect(checker.violation?.invariant == .localPrimaryOrder)
+    }
+
+    @Test func `a leader that skips the first zxid of its epoch violates TotalOrder`() {
+        var checker = ProtocolChecker.ofThree()
+        checker.write(a2, by: 0)
+        checker.applied(upTo: a2, by: 0)
+        #expect(checker.violation?.invariant == .totalOrder)
+    }
+
     // MARK: Disks and trees
+
+    @Test(arguments: [true, false])
+    func `a leader may commit ahead of its own disk only with the bypass`(hasBypass: Bool) {
+        var checker = ProtocolChecker.ofThree()
+        checker.allowsDiskBypass = hasBypass
+        checker.write(a1, by: 0, to: [1, 2])
+        checker.applied(upTo: a1, by: 0)
+        #expect(checker.violation?.invariant == (hasBypass ? nil : .committedIsDurable))
+    }
 
     @Test func `a transaction is delivered that one disk has`() {
         var checker = ProtocolChecker.ofThree()

@@ -1,6 +1,8 @@
 import AviaryWire
 import Testing
 
+import struct AviaryCore.SeededRandom
+
 @testable import Zab
 
 /// Elections among several servers, whichever way their messages come.
@@ -106,7 +108,7 @@ struct ElectionOrderTests {
 
     @Test(arguments: [3, 5])
     func `servers elect the best of them in random orders of messages`(size: Int) {
-        for seed in 0..<400 as Range<UInt64> {
+        for seed in 1...400 as ClosedRange<UInt64> {
             var random = SeededRandom(seed: seed)
             let zxids = (0..<size).map { _ in Int64(random.below(3)) }
             let epochs = (0..<size).map { _ in Int64(random.below(2)) }

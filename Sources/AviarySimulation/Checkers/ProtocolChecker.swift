@@ -37,6 +37,8 @@ struct ProtocolChecker {
     var hadLostQuorum = false
     /// Whether a member's files have been rolled back in a way that it cannot detect.
     var hadRollback = false
+    /// Whether a member may commit a transaction that is still queued for its own disk.
+    var allowsDiskBypass = true
     let knowsLocalSessions: Bool
     /// How long a quorum of new voters waits for the remaining voters; nil means forever.
     let foundingWait: Int64?
@@ -187,6 +189,9 @@ struct ProtocolChecker {
             return fail(invariant, "\(id) delivers \(entry.zxid) \(reason)")
         }
         checkSafety(of: place, deliveredBy: id)
+        if !allowsDiskBypass, !hasSynced(member, place) {
+            fail(.committedIsDurable, "\(id) delivers \(entry.zxid) before its own disk has it")
+        }
         guard let proposal = entry.proposal else { return }
         if let next = Self.voters(after: proposal) {
             voters = next
@@ -230,8 +235,10 @@ struct ProtocolChecker {
     private func objection(to entry: Ledger.Entry) -> (Violation.Invariant, String)? {
         guard ledger.wasProposed(entry.hash) else { return (.integrity, "as nobody proposed it") }
         guard entry.count <= history.entries.count else {
-            if entry.proposal != nil { return nil }
             let last = history.last
+            let isNext =
+                entry.zxid == last.next || entry.zxid.epoch > last.epoch && entry.zxid.counter == 1
+            if entry.proposal != nil, isNext { return nil }
             let isLate = entry.zxid.epoch < last.epoch
             return (isLate ? .globalPrimaryOrder : gap(last, entry.zxid), "after \(last)")
         }

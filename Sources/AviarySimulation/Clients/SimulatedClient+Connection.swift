@@ -45,7 +45,7 @@ extension Simulator {
     private func isQuiet(for client: SimulatedClient) -> Bool {
         switch ending {
         case .quiet: true
-        case .healed: client.hasWrittenSince
+        case .healed: client.hasWrittenSince && now >= calmEnd
         case .faults, .done: false
         }
     }

@@ -231,6 +231,9 @@ extension Simulator {
         for client in clients { client.hasWrittenSince = false }
     }
 
+    /// The earliest time at which clients stop writing.
+    var calmEnd: Int64 { faultsEnd + Int64(knobs.calmTicks) * knobs.tick }
+
     func isHealed(since time: Int64) -> Bool { healedAt.map { time >= $0 } ?? false }
 
     /// Checks the progress of the run's final phase.
@@ -239,6 +242,7 @@ extension Simulator {
         switch ending {
         case .faults, .done: break
         case .healed(let limit):
+            if now < calmEnd { return }
             if isServing, !hasFollowerOfFormerLeader, clients.contains(where: \.hasWrittenSince) {
                 note("the ensemble serves again")
                 ending = .quiet(limit: now + knobs.recoveryLimit)

@@ -119,7 +119,7 @@ extension Knobs {
             ("faultGapMicroseconds", faultGap), ("faultLengthMicroseconds", faultLength),
             ("maximumNotificationTicks", Int(maximumNotificationTicks)),
             ("endOfEpoch", Int(endOfEpoch)), ("maximumTransactionBytes", maximumTransactionBytes),
-            ("ephemeralsPerSession", ephemeralsPerSession),
+            ("ephemeralsPerSession", ephemeralsPerSession), ("calmTicks", calmTicks),
             ("learnerWindowBytes", learnerWindowBytes), ("linkBytesPerSecond", linkBytesPerSecond),
             ("linkQueueBytes", linkQueueBytes), ("snapshotMicroseconds", snapshotMicroseconds),
             ("leaderMicrosecondsPerByte", leaderMicrosecondsPerByte),

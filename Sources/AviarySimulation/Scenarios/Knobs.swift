@@ -54,6 +54,8 @@ package struct Knobs: Sendable {
     var pipelineDepth: Int
     var sessionTicks: Int
     var faultTicks: Int
+    /// The minimum time for which clients keep writing after the faults. Only a scenario sets it.
+    var calmTicks = 0
     /// The maximum time between two faults.
     var faultGap: Int
     /// The maximum duration of a fault.

@@ -56,7 +56,7 @@ extension Knobs {
             "faultTicks": \.faultTicks, "faultGapMicroseconds": \.faultGap,
             "faultLengthMicroseconds": \.faultLength, "maximumFrameLength": \.maximumFrameLength,
             "maximumTransactionBytes": \.maximumTransactionBytes,
-            "ephemeralsPerSession": \.ephemeralsPerSession,
+            "ephemeralsPerSession": \.ephemeralsPerSession, "calmTicks": \.calmTicks,
             "learnerWindowBytes": \.learnerWindowBytes, "linkBytesPerSecond": \.linkBytesPerSecond,
             "linkQueueBytes": \.linkQueueBytes, "snapshotMicroseconds": \.snapshotMicroseconds,
             "leaderMicrosecondsPerByte": \.leaderMicrosecondsPerByte,
@@ -86,7 +86,7 @@ extension Knobs {
             return value == 0 || value == 1
         }
         let isLarge = value > 0 || name == "observers" || name == "snapshotsKept"
-        let isOther = ["tickMilliseconds", "endOfEpoch"].contains(name)
+        let isOther = ["tickMilliseconds", "initLimit", "syncLimit", "endOfEpoch"].contains(name)
         return (settable[name] != nil || isOther) && isLarge && value >= 0 && value < 1 << 31
     }
 
@@ -100,6 +100,8 @@ extension Knobs {
         if name == "realTimeouts", value == 1 { useRealTimeouts(tick: 2_000_000) }
         if name == "hasOnlyLoad", value == 1 { useOnlyLoad() }
         if name == "tickMilliseconds" { tick = Int64(value) * 1000 }
+        if name == "initLimit" { initLimit = Int64(value) }
+        if name == "syncLimit" { syncLimit = Int64(value) }
         if name == "endOfEpoch" { endOfEpoch = UInt32(value) }
     }
 }

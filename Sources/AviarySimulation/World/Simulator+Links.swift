@@ -148,6 +148,7 @@ extension Simulator {
     }
 
     private func send(_ message: LeaderMessage, on wire: Wire, of server: LiveServer) {
+        checkRoundTrip(of: message)
         var bytes = ByteBuffer()
         for message in withInjectedBug(message, to: wire, by: server) { message.write(to: &bytes) }
         noteOwed(message, on: wire)
@@ -193,6 +194,7 @@ extension Simulator {
     }
 
     private func send(_ message: LearnerMessage, on wire: Wire, of server: LiveServer) {
+        checkRoundTrip(of: message)
         var bytes = ByteBuffer()
         for message in acknowledging(message, on: wire) { message.write(to: &bytes) }
         addForeign(message, to: &bytes)
