@@ -12,7 +12,7 @@ private let b1 = Zxid(2 << 32 | 1)
 
 /// Deliveries that no server made: each invariant is seen to fail, and is the first that does.
 struct ProtocolCheckerTests {
-    @Test func `an ensemble that does as it should breaks none`() {
+    @Test func `a correct change of leader violates no invariant`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0)
         checker.applied(upTo: a1, by: 0)
@@ -27,20 +27,20 @@ struct ProtocolCheckerTests {
 
     // MARK: Leaders
 
-    @Test func `two lead an epoch at a time, one of them still brings others to its history`() {
+    @Test func `a second leader that synchronizes in the same epoch violates Leadership1`() {
         var checker = ProtocolChecker.ofThree()
         checker.leads(1, by: 1)
         #expect(checker.violation?.invariant == .leadership1)
     }
 
-    @Test func `two lead an epoch one after the other`() {
+    @Test func `two successive leaders of one epoch violate Leadership2`() {
         var checker = ProtocolChecker.ofThree()
         checker.roleEnded(0)
         checker.established(1, by: 1)
         #expect(checker.violation?.invariant == .leadership2)
     }
 
-    @Test func `a leader begins without what was committed before`() {
+    @Test func `a new leader that lacks a committed transaction violates PrimaryIntegrity`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0, to: [0, 1])
         checker.applied(upTo: a1, by: 0)
@@ -50,27 +50,27 @@ struct ProtocolCheckerTests {
 
     // MARK: Deliveries
 
-    @Test func `a transaction is delivered that nobody proposed`() {
+    @Test func `delivering a transaction that was never proposed violates Integrity`() {
         var checker = ProtocolChecker.ofThree()
         checker.log(a1, on: [0, 1, 2])
         checker.applied(upTo: a1, by: 1)
         #expect(checker.violation?.invariant == .integrity)
     }
 
-    @Test func `a server proposes that does not lead`() {
+    @Test func `a proposal from a follower violates Integrity`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 1)
         #expect(checker.violation?.invariant == .integrity)
     }
 
-    @Test func `a leader proposes a zxid twice`() {
+    @Test func `proposing a zxid twice violates Integrity`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0)
         checker.write(a1, by: 0)
         #expect(checker.violation?.invariant == .integrity)
     }
 
-    @Test func `a server delivers what the others have left behind`() {
+    @Test func `delivering a proposal that the next leader discarded violates Agreement`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0, to: [0])
         checker.roleEnded(0)
@@ -81,7 +81,7 @@ struct ProtocolCheckerTests {
         #expect(checker.violation?.invariant == .agreement)
     }
 
-    @Test func `a server delivers something twice`() {
+    @Test func `delivering a transaction twice violates PrefixConsistency`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0)
         checker.write(a2, by: 0, to: [0, 2])
@@ -91,7 +91,7 @@ struct ProtocolCheckerTests {
         #expect(checker.violation?.invariant == .prefixConsistency)
     }
 
-    @Test func `a server passes over a transaction of the same leader`() {
+    @Test func `skipping a transaction within an epoch violates LocalPrimaryOrder`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0, to: [0, 1])
         checker.write(a2, by: 0)
@@ -100,7 +100,7 @@ struct ProtocolCheckerTests {
         #expect(checker.violation?.invariant == .localPrimaryOrder)
     }
 
-    @Test func `a server passes over the end of an epoch`() {
+    @Test func `skipping the last transaction of an epoch violates TotalOrder`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0, to: [0, 1])
         checker.roleEnded(0)
@@ -111,7 +111,7 @@ struct ProtocolCheckerTests {
         #expect(checker.violation?.invariant == .totalOrder)
     }
 
-    @Test func `a server delivers the past after the present`() {
+    @Test func `delivering an earlier epoch after a later one violates GlobalPrimaryOrder`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0, to: [0])
         checker.roleEnded(0)
@@ -148,7 +148,7 @@ struct ProtocolCheckerTests {
         #expect(checker.violation?.invariant == (hasBypass ? nil : .committedIsDurable))
     }
 
-    @Test func `a transaction is delivered that one disk has`() {
+    @Test func `delivering a transaction that only one disk has violates CommittedIsDurable`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0, to: [0])
         checker.applied(upTo: a1, by: 0)
@@ -156,7 +156,7 @@ struct ProtocolCheckerTests {
     }
 
     @Test(arguments: [a1, a3])
-    func `a server starts with less or more than it had`(last: Zxid) {
+    func `restarting with a shorter or longer log violates DurableIsKept`(last: Zxid) {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0)
         checker.write(a2, by: 0)
@@ -165,7 +165,7 @@ struct ProtocolCheckerTests {
         #expect(checker.violation?.invariant == .durableIsKept)
     }
 
-    @Test func `a server finds again what it was told to truncate`() {
+    @Test func `recovering a truncated transaction violates DurableIsKept`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0)
         checker.write(a2, by: 0, to: [0, 1])
@@ -175,14 +175,14 @@ struct ProtocolCheckerTests {
         #expect(checker.violation?.invariant == .durableIsKept)
     }
 
-    @Test func `two trees differ that have one history`() {
+    @Test func `different digests for the same history violate EqualDigests`() {
         var checker = ProtocolChecker.ofThree()
         checker.compare(1, by: 0)
         checker.compare(2, by: 1)
         #expect(checker.violation?.invariant == .equalDigests)
     }
 
-    @Test func `a transaction changes what is not there`() {
+    @Test func `committing the deletion of a missing node violates TreeIsHistory`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0, .createSession(timeoutMilliseconds: 1))
         checker.write(a2, by: 0, .delete("/none"))
@@ -190,7 +190,7 @@ struct ProtocolCheckerTests {
         #expect(checker.violation?.invariant == .treeIsHistory)
     }
 
-    @Test func `a transaction is delivered that Apache's servers cannot read`() {
+    @Test func `delivering a transaction that Apache cannot read violates Codec`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0, .check(path: "/", version: 0))
         checker.applied(upTo: a1, by: 0)

@@ -16,19 +16,19 @@ struct ScenarioTests {
         return try Scenario(String(decoding: Data(contentsOf: url), as: UTF8.self))
     }
 
-    @Test func `there are scenarios`() {
+    @Test func `the scenario files are found`() {
         #expect(Self.files.count >= 13)
     }
 
     /// But for two, which are about the checkers alone.
-    @Test func `each mistake of ZooKeeper's has a scenario that finds it`() throws {
+    @Test func `every injected server bug has a scenario`() throws {
         let found = try Set(Self.files.compactMap { try Self.scenario($0).breaks })
         let others: Set<Sabotage> = [.acknowledgesEarly, .commitsOutOfOrder]
         #expect(found == Set(Sabotage.allCases).subtracting(others))
     }
 
     @Test(arguments: files)
-    func `a scenario comes to what it is about, and breaks no promise`(file: String) throws {
+    func `a scenario reaches its expected cases without a violation`(file: String) throws {
         let scenario = try Self.scenario(file)
         var statistics = SimulationStatistics()
         for seed in scenario.seeds {
@@ -41,7 +41,7 @@ struct ScenarioTests {
 
     /// On a server without the repair that the scenario guards, it fails.
     @Test(arguments: files)
-    func `a scenario finds the mistake that it is about`(file: String) throws {
+    func `a scenario fails when its bug is injected`(file: String) throws {
         let scenario = try Self.scenario(file)
         guard let bug = scenario.breaks else { return }
         #expect(
@@ -57,7 +57,7 @@ struct ScenarioTests {
         "at 5 pause 1 for", "at 5 cut 1 0 for 3", "at 5 cut leader 1 for 3", "expect wonders",
         "breaks everything",
     ])
-    func `a line that is not understood is named`(line: String) {
+    func `an invalid line is reported with its number and text`(line: String) {
         #expect(throws: Scenario.ParseError(line: 2, message: "\"\(line)\" is not understood")) {
             try Scenario("# Guards nothing.\n\(line)\n")
         }

@@ -3,7 +3,7 @@ import Testing
 
 struct SimulationTests {
     @Test(arguments: [0, 60, 120] as [UInt64])
-    func `crashes, cuts and stalls break no promise`(first: UInt64) {
+    func `random faults violate no invariant and reach all common cases`(first: UInt64) {
         var statistics = SimulationStatistics()
         for seed in first..<first + 60 {
             let outcome = Simulator(seed: seed).run()
@@ -28,7 +28,7 @@ struct SimulationTests {
         #expect(statistics[.reconnections] > 200)
     }
 
-    @Test func `ClickHouse Keeper's requests do what a model of them does`() {
+    @Test func `the results of ClickHouse Keeper's requests match their model`() {
         var statistics = SimulationStatistics()
         for seed in stride(from: 100_000_000 as UInt64, to: 100_000_040, by: 2) {
             let outcome = Simulator(seed: seed).run()
@@ -71,11 +71,11 @@ struct SimulationTests {
             53_001_171, 55_002_027, 56_014_040, 74_007_122, 74_013_101, 74_014_180,
             4956, 7253, 75_003_394, 75_004_067, 75_004_622, 75_019_181, 101_008_297,
         ] as [UInt64])
-    func `what was found once stays away`(seed: UInt64) {
+    func `a seed that once exposed a bug violates no invariant`(seed: UInt64) {
         #expect(Simulator(seed: seed).run().violation == nil)
     }
 
-    @Test func `a seed decides all that happens`() {
+    @Test func `the same seed gives the same trace and statistics`() {
         for seed in 0..<6 as Range<UInt64> {
             let first = Simulator(seed: seed).run()
             let again = Simulator(seed: seed, journalLines: 10).run()
@@ -89,7 +89,7 @@ struct SimulationTests {
     /// makes sessions end with more ephemerals than a server reads, and a log with a hole at the end
     /// of an epoch is read in one of some thousand runs; scenarios find these two.
     @Test(arguments: Sabotage.allCases.filter { $0 != .listsAllEphemerals && $0 != .keepsOldLog })
-    func `a mistake that is made on purpose is found`(sabotage: Sabotage) throws {
+    func `an injected bug is detected within 1,000 seeds`(sabotage: Sabotage) throws {
         let found = try #require(
             (0..<1000 as Range<UInt64>).first { seed in
                 Simulator(seed: seed, sabotage: sabotage).run().violation != nil
@@ -98,7 +98,7 @@ struct SimulationTests {
         #expect(Simulator(seed: found).run().violation == nil)
     }
 
-    @Test func `a run ends with what led to the violation`() {
+    @Test func `a failed run reports its last events`() {
         let outcome = Simulator(seed: 0, sabotage: .acknowledgesEarly, journalLines: 20).run()
         #expect(outcome.violation != nil)
         #expect(outcome.lastEvents.count == 20)

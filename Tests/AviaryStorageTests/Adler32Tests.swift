@@ -16,11 +16,11 @@ struct Adler32Tests {
         return high << 16 | low
     }
 
-    @Test func `the known value of a word comes out`() {
+    @Test func `the checksum matches a known test vector`() {
         #expect(Adler32.checksum(Array("Wikipedia".utf8).raw) == 0x11E6_0398)
     }
 
-    @Test func `all lengths and all ways to come in two pieces give the same`() {
+    @Test func `the checksum matches the reference for every length and split point`() {
         var random = SeededRandom(seed: 7)
         for count in 0..<100 {
             let bytes = (0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) }
@@ -36,7 +36,7 @@ struct Adler32Tests {
 
     /// Where sums of sixteen bits would overflow first, were there too many of them.
     @Test(arguments: [351, 352, 353, 368, 704, 5552, 65_536, 1_000_003])
-    func `the largest bytes overflow nothing`(count: Int) {
+    func `a run of 0xFF bytes does not overflow the checksum`(count: Int) {
         let bytes = [UInt8](repeating: 0xFF, count: count)
         #expect(Adler32.checksum(bytes.raw) == Self.reference(bytes))
     }

@@ -13,7 +13,7 @@ struct BackupTests {
     @Test(arguments: [
         "01-history-quorum1", "02-after-restart", "03-torn-tail", "12-empty-last-log",
     ])
-    func `a backup recovers to what its source does, without what it does not need`(
+    func `a backup omits unneeded files and recovers to the same tree as its source`(
         name: String
     ) throws {
         let directory = try StorageFixture(name).copy()
@@ -43,13 +43,13 @@ struct BackupTests {
             "04-corrupt-byte-midfile", "11-gap-between-logs", "13-logs-without-snapshots",
             "03c-record-terminator-zeroed-midfile",
         ])
-    func `what a server would not start on is not backed up`(name: String) throws {
+    func `backing up an unrecoverable directory fails`(name: String) throws {
         let directory = try StorageFixture(name).copy()
         #expect(throws: StorageError.self) { try backUp(directory) }
     }
 
     @Test(arguments: 1...60)
-    func `a backup of a server at work is one of its states, no older than its beginning`(
+    func `a backup of a running server is consistent and has all earlier writes`(
         seed: Int
     ) throws {
         let server = try WorkingServer(seed: UInt64(seed))

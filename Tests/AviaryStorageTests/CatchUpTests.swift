@@ -86,7 +86,7 @@ struct CatchUpTests {
         return (last + 1, epoch)
     }
 
-    @Test func `H.6: Apache starts wherever a catch-up over epochs ends, in the epoch of its log`()
+    @Test func `H.6: Apache starts in its log's epoch after any crash during a catch-up`()
         throws
     {
         var whole = try Member()
@@ -113,7 +113,7 @@ struct CatchUpTests {
         #expect(epochs == [1, 2, 3, 5, 6])
     }
 
-    @Test func `an epoch that is accepted while the log is ahead keeps what Apache needs`() throws {
+    @Test func `Apache still starts if an epoch is accepted while the log is ahead`() throws {
         var member = try Member()
         try member.save(accepted: 3, current: 1)
         try member.append(2, ofEpoch: 3)
@@ -128,7 +128,7 @@ struct CatchUpTests {
         #expect(!names.contains("currentEpoch.tmp"))
     }
 
-    @Test func `nothing is announced within an epoch, or in a directory without epochs`() throws {
+    @Test func `no currentEpoch.tmp is written within an epoch or without currentEpoch`() throws {
         var member = try Member()
         member.disk.operationsLeft = 0
         try member.log.enterEpoch(of: Zxid(1 << 32 | 9), announcingIn: &member.epochFiles)
@@ -140,7 +140,7 @@ struct CatchUpTests {
     }
 
     @Test(arguments: [false, true])
-    func `Apache starts wherever a snapshot takes the place of everything older`(
+    func `Apache starts with the old or new state after any crash while installing a snapshot`(
         isLogAhead: Bool
     ) throws {
         func prepare(_ member: inout Member) throws {
@@ -173,7 +173,8 @@ struct CatchUpTests {
     }
 
     /// Its order of steps cannot be such that Apache always finds one or the other.
-    @Test func `a snapshot that is older than the log never shows Apache a part of both`() throws {
+    @Test
+    func `a crash while installing an older snapshot never shows Apache a mixed state`() throws {
         let received = RandomHistory(seed: 2, count: 4)
         let snapshot = received.tree.snapshot
         let before = try Member().start()
@@ -197,7 +198,7 @@ struct CatchUpTests {
         #expect(refusals > 0)
     }
 
-    @Test func `Apache finds no gap wherever a truncation ends`() throws {
+    @Test func `Apache finds no gap after any crash during a truncation`() throws {
         func prepare(_ member: inout Member) throws {
             for _ in 0..<3 {
                 try member.append(3, ofEpoch: 1)

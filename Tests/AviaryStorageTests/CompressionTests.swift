@@ -16,7 +16,7 @@ struct CompressionTests {
         return [[], [1], [1, 2, 3, 4], run, Array(noise.prefix(61)), noise, words]
     }
 
-    @Test func `what snappy packs it unpacks, in blocks of any content`() throws {
+    @Test func `blocks are unchanged by Snappy compression and decompression`() throws {
         for sample in samples() {
             for start in stride(from: 0, to: max(1, sample.count), by: 65_536) {
                 let block = sample[start..<min(sample.count, start + 65_536)]
@@ -27,7 +27,7 @@ struct CompressionTests {
         #expect(Snappy.compress(samples()[3][...]).count < 4000)
     }
 
-    @Test func `a damaged block is refused, and never gives more than its limit`() {
+    @Test func `a damaged block never decompresses beyond the size limit`() {
         var random = SeededRandom(seed: 4)
         for sample in samples() where !sample.isEmpty {
             let packed = Snappy.compress(sample.prefix(65_536))
@@ -43,7 +43,7 @@ struct CompressionTests {
     }
 
     @Test(arguments: SnapshotCompression.allCases)
-    func `a snapshot is written and read back, however it is packed`(
+    func `a snapshot is read back unchanged with each compression method`(
         compression: SnapshotCompression
     ) throws {
         let history = RandomHistory(seed: 5, count: 2000)
@@ -60,7 +60,7 @@ struct CompressionTests {
     }
 
     @Test(arguments: [SnapshotCompression.gz, .snappy])
-    func `a compressed snapshot with a byte changed is not taken for whole`(
+    func `a corrupt byte in a compressed snapshot never yields a wrong tree`(
         compression: SnapshotCompression
     ) throws {
         let history = RandomHistory(seed: 6, count: 300)

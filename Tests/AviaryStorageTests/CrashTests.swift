@@ -102,7 +102,7 @@ struct CrashTests {
     }
 
     @Test(arguments: 1...20)
-    func `what was flushed outlives every crash`(seed: Int) throws {
+    func `flushed entries survive every crash`(seed: Int) throws {
         var life = Life(seed: UInt64(seed))
         for _ in 0..<8 {
             life.disk.operationsLeft = life.random.below(200)
@@ -117,7 +117,7 @@ struct CrashTests {
         return 1...(asked ?? 1000)
     }()
 
-    @Test func `what was flushed outlives crashes of a disk that fails in between`() throws {
+    @Test func `flushed entries survive crashes combined with disk errors`() throws {
         for seed in Self.seeds {
             var life = Life(seed: UInt64(seed), hasFaults: true)
             for _ in 0..<8 {
@@ -128,7 +128,7 @@ struct CrashTests {
         }
     }
 
-    @Test func `what an error left in doubt is written anew, behind what is certain`() throws {
+    @Test func `after a failed sync, unsynced entries are rewritten to a new log`() throws {
         let disk = SimulatedDisk()
         let history = RandomHistory(seed: 1, count: 6)
         var store = SnapshotStore(

@@ -30,7 +30,7 @@ struct DamageTests {
     }
 
     @Test(arguments: [0, 500])
-    func `a log cut anywhere in its last entry gives all before it`(padding: Int) throws {
+    func `a log torn anywhere in its last entry recovers all earlier entries`(padding: Int) throws {
         let sample = try Sample(seed: 5, count: 12)
         let prefix = RandomHistory.tree(after: sample.history.entries.dropLast()).snapshot
         for end in sample.lastEntryStart..<sample.log.count {
@@ -50,7 +50,7 @@ struct DamageTests {
     }
 
     @Test(arguments: [0, 300])
-    func `no flipped bit in a log loses an entry in silence`(padding: Int) throws {
+    func `a flipped bit in a log never loses an entry silently`(padding: Int) throws {
         let sample = try Sample(seed: 6, count: 8)
         let whole = sample.history.tree.snapshot
         let log = sample.log + [UInt8](repeating: 0, count: padding)
@@ -74,7 +74,7 @@ struct DamageTests {
         #expect(refused == 3 * (sample.log.count - 12))
     }
 
-    @Test func `a page that was never written is not taken for the end`() throws {
+    @Test func `zeros in the middle of a log are reported as corruption`() throws {
         let sample = try Sample(seed: 7, count: 40)
         let start = sample.log.count / 2
         for length in [20, 64, 200] {
@@ -85,7 +85,7 @@ struct DamageTests {
         }
     }
 
-    @Test func `a damaged snapshot gives way to an older one`() throws {
+    @Test func `recovery falls back to an older snapshot if the newest is damaged`() throws {
         let sample = try Sample(seed: 8, count: 15)
         var store = try sample.directory.store()
         let newest = RandomHistory.tree(after: sample.history.entries[..<10]).snapshot
@@ -109,7 +109,7 @@ struct DamageTests {
         #expect(passedOver == 3 * (bytes.count - 16))
     }
 
-    @Test func `a snapshot cut anywhere gives way to an older one`() throws {
+    @Test func `recovery falls back to an older snapshot if the newest is truncated`() throws {
         let sample = try Sample(seed: 9, count: 15)
         var store = try sample.directory.store()
         try store.write(RandomHistory.tree(after: sample.history.entries[..<10]).snapshot)
@@ -155,7 +155,7 @@ struct DamageTests {
     }
 
     @Test
-    func `a compressed snapshot that is damaged is passed over, and refused if there is no other`()
+    func `a damaged compressed snapshot is skipped, or refused if there is no other`()
         throws
     {
         let directory = try StorageFixture("01-history-quorum1").copy()
@@ -184,7 +184,7 @@ struct DamageTests {
         #expect(recovered.recovery.notes.count == 1)
     }
 
-    @Test func `H.19: a node whose access list is missing is closed to all`() throws {
+    @Test func `H.19: a node whose ACL is missing denies all access`() throws {
         var tree = DataTree(hashSeed: 1, extendedTypes: true)
         let acl = [ACL(.all, "digest", "user:hash")]
         let create = CreateTxn(

@@ -29,7 +29,7 @@ struct EpochFilesTests {
 
     private func zxid(_ epoch: Int64, _ counter: Int64) -> Zxid { Zxid(epoch << 32 | counter) }
 
-    @Test func `what was saved is read again, as Apache writes it`() throws {
+    @Test func `epochs are saved in Apache's format and load unchanged`() throws {
         let directory = try TemporaryDirectory()
         var files = try directory.files()
         try EpochFiles.save(accepted: 12, current: 11, in: &files)
@@ -40,14 +40,14 @@ struct EpochFilesTests {
         #expect(loaded == Epochs(accepted: 12, current: 11))
     }
 
-    @Test func `what Apache left is read`() throws {
+    @Test func `epoch files written by Apache are loaded`() throws {
         let directory = try StorageFixture("01-history-quorum1").copy()
         let last = try directory.recover().tree.lastProcessedZxid
         let loaded = try EpochFiles.load(last: last, in: directory.files())
         #expect(loaded == Epochs(accepted: Int64(last.epoch), current: Int64(last.epoch)))
     }
 
-    @Test func `missing files are those of the last transaction`() throws {
+    @Test func `a missing epoch file defaults to the epoch of the last transaction`() throws {
         #expect(try load([:], last: .zero) == Epochs(accepted: 0, current: 0))
         #expect(try load([:], last: zxid(7, 1)) == Epochs(accepted: 7, current: 7))
         let accepted = ["acceptedEpoch": "9"]
@@ -56,7 +56,7 @@ struct EpochFilesTests {
         #expect(try load(current, last: zxid(7, 1)) == Epochs(accepted: 7, current: 7))
     }
 
-    @Test func `H.25: files that say -1 are missing as long as the database is empty`() throws {
+    @Test func `H.25: an epoch of -1 is accepted only if the database is empty`() throws {
         let texts = ["acceptedEpoch": "-1", "currentEpoch": "-1"]
         #expect(try load(texts, last: .zero) == Epochs(accepted: 0, current: 0))
         #expect(try load(texts, last: Zxid(-1)) == Epochs(accepted: 0, current: 0))
@@ -64,7 +64,7 @@ struct EpochFilesTests {
         #expect(try isRefused(texts, last: zxid(1, 1)))
     }
 
-    @Test func `a log that is ahead of the current epoch is believed if the epoch was accepted`()
+    @Test func `a log ahead of currentEpoch raises it only if that epoch was accepted`()
         throws
     {
         let texts = ["acceptedEpoch": "5", "currentEpoch": "4"]
@@ -79,7 +79,7 @@ struct EpochFilesTests {
         #expect(try load(behind, last: zxid(8, 3)) == Epochs(accepted: 9, current: 8))
     }
 
-    @Test func `an unfinished current epoch is adopted if the log is ahead of the finished one`()
+    @Test func `currentEpoch.tmp is adopted if the log is ahead of currentEpoch`()
         throws
     {
         var texts = ["acceptedEpoch": "7", "currentEpoch": "4", "currentEpoch.tmp": "7"]
@@ -98,12 +98,12 @@ struct EpochFilesTests {
     }
 
     @Test(arguments: ["", "x", "99999999999999999999", "1x"])
-    func `H.14: a file that holds no number is not taken for a missing one`(text: String) throws {
+    func `H.14: an epoch file without a valid number is refused`(text: String) throws {
         #expect(try isRefused(["acceptedEpoch": text, "currentEpoch": "1"], last: zxid(1, 1)))
         #expect(try isRefused(["acceptedEpoch": "1", "currentEpoch": text], last: zxid(1, 1)))
     }
 
-    @Test func `H.14: saving removes what an earlier attempt left`() throws {
+    @Test func `H.14: saving removes the temporary files of an earlier attempt`() throws {
         let directory = try TemporaryDirectory()
         for name in EpochFiles.names {
             directory[name] = Array("3".utf8)
@@ -116,7 +116,7 @@ struct EpochFilesTests {
     }
 
     @Test(arguments: [["acceptedEpoch"], ["currentEpoch"], ["acceptedEpoch", "currentEpoch"]])
-    func `H.14: a member whose epochs are gone does not start beside its transactions`(
+    func `H.14: a member that has transactions but lost its epoch files refuses to start`(
         lost: [String]
     ) throws {
         var member = try MemberDirectory(seed: 1)
@@ -134,7 +134,7 @@ struct EpochFilesTests {
         #expect(refusal(ofMemberIn: member.directory) == nil)
     }
 
-    @Test func `a member without data may be without epochs`() throws {
+    @Test func `a member without data needs no epoch files`() throws {
         let directory = try TemporaryDirectory()
         var files = try directory.files()
         try EpochFiles.save(accepted: 2, current: 1, in: &files)
@@ -143,7 +143,7 @@ struct EpochFilesTests {
     }
 
     @Test(arguments: ["", "7x"])
-    func `what is advised for an epoch that is lost leads to no old one`(text: String) throws {
+    func `the error for a corrupt epoch file does not suggest a backup`(text: String) throws {
         let directory = try TemporaryDirectory()
         directory["currentEpoch"] = Array(text.utf8)
         let files = try directory.files()
@@ -155,7 +155,7 @@ struct EpochFilesTests {
         #expect(!message.contains("backup"))
     }
 
-    @Test func `what the disk has is never lowered`() throws {
+    @Test func `saving a lower epoch keeps the stored one`() throws {
         let directory = try TemporaryDirectory()
         var files = try directory.files()
         try EpochFiles.save(accepted: 5, current: 3, in: &files)
@@ -202,7 +202,7 @@ struct EpochFilesTests {
         #expect(seen.count == 3)
     }
 
-    @Test func `saving that failed can be tried again, and is safe only then`() throws {
+    @Test func `epochs survive a crash once a failed save is retried successfully`() throws {
         for seed in 1...200 {
             var random = SeededRandom(seed: UInt64(seed))
             let disk = SimulatedDisk()

@@ -39,7 +39,7 @@ struct FixtureTests {
     }
 
     @Test(arguments: readable)
-    func `a second recovery finds what the first left`(name: String) throws {
+    func `a second recovery yields the same tree and repairs nothing`(name: String) throws {
         let directory = try StorageFixture(name).copy()
         let first = try directory.recover().tree.snapshot
         let again = try directory.recover()
@@ -91,8 +91,7 @@ struct FixtureTests {
         #expect(recovered.recovery.notes.contains { $0.contains("torn.log.100000054") })
     }
 
-    @Test func `H.23: a cleared end mark in the middle of a log is refused, with its place`() throws
-    {
+    @Test func `H.23: a zeroed terminator within a log is refused with file and offset`() throws {
         let directory = try StorageFixture("03c-record-terminator-zeroed-midfile").copy()
         let error = try #require(refusal(of: directory))
         #expect(error.code == .corrupt)
@@ -102,7 +101,7 @@ struct FixtureTests {
         #expect(error.message.contains("log.100000054") && error.message.contains("\(offset)"))
     }
 
-    @Test func `a flipped bit in the middle of a log is refused, with its place`() throws {
+    @Test func `a flipped bit within a log is refused with file and offset`() throws {
         let directory = try StorageFixture("04-corrupt-byte-midfile").copy()
         let error = try #require(refusal(of: directory))
         #expect(error.code == .corrupt)
@@ -112,7 +111,7 @@ struct FixtureTests {
         #expect(error.message.contains("checksum"))
     }
 
-    @Test func `a gap between two logs is refused, with its place`() throws {
+    @Test func `a gap between two logs is refused with file and offset`() throws {
         let directory = try StorageFixture("11-gap-between-logs").copy()
         let error = try #require(refusal(of: directory))
         #expect(error.code == .missing)
@@ -126,7 +125,7 @@ struct FixtureTests {
             "03c-record-terminator-zeroed-midfile", "04-corrupt-byte-midfile",
             "11-gap-between-logs", "13-logs-without-snapshots",
         ])
-    func `what is refused is left as it was`(name: String) throws {
+    func `a refused recovery changes no file`(name: String) throws {
         let directory = try StorageFixture(name).copy()
         directory["tmp.snapshot.7"] = [1, 2, 3]
         let names = directory.names
@@ -175,7 +174,7 @@ struct FixtureTests {
     }
 
     /// A member's crash can leave this, so it starts; Apache does not.
-    @Test func `a current epoch that is behind an accepted one may be behind the log`() throws {
+    @Test func `a currentEpoch behind the log is raised if acceptedEpoch covers the log`() throws {
         let directory = try StorageFixture("14-current-epoch-behind-zxid").copy()
         let last = try directory.recover().tree.lastProcessedZxid
         let epochs = try EpochFiles.load(last: last, in: directory.files())
@@ -224,13 +223,13 @@ struct FixtureTests {
     }
 
     @Test(arguments: ["gz", "snappy"])
-    func `a compressed snapshot is the one that is taken`(method: String) throws {
+    func `recovery starts from Apache's compressed snapshot`(method: String) throws {
         let recovery = try StorageFixture("06-snapshot-\(method)").copy().recover().recovery
         #expect(recovery.start?.name.hasSuffix(method) == true)
         #expect(recovery.notes.isEmpty)
     }
 
-    @Test func `a snapshot that is passed over is named`() throws {
+    @Test func `recovery reports a skipped snapshot and the reason`() throws {
         let damaged = try StorageFixture("05-snapshot-bad-checksum").copy()
         let notes = try damaged.recover().recovery.notes
         #expect(notes.contains { $0.contains("snapshot.100000052") && $0.contains("checksum") })

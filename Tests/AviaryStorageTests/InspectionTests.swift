@@ -18,7 +18,7 @@ struct InspectionTests {
     // MARK: Recovery without a change
 
     @Test(arguments: all)
-    func `a rehearsal changes no file and finds what a recovery does`(name: String) throws {
+    func `a dry run changes no file and yields the same tree as a recovery`(name: String) throws {
         let directory = try StorageFixture(name).copy()
         directory["tmp.snapshot.7"] = [1, 2, 3]
         let names = directory.names
@@ -33,7 +33,7 @@ struct InspectionTests {
         #expect(same(loaded, try directory.recover().tree.snapshot))
     }
 
-    @Test func `files that are only read refuse every change`() throws {
+    @Test func `ReadOnlyFiles rejects every change`() throws {
         let directory = try TemporaryDirectory()
         directory["a"] = [1]
         var files = ReadOnlyFiles(try directory.files())
@@ -62,7 +62,7 @@ struct InspectionTests {
         #expect(zip(names, names.dropFirst()).allSatisfy { $0.lexicographicallyPrecedes($1) })
     }
 
-    @Test func `a node is followed by what is below it, whatever its siblings are called`() {
+    @Test func `a sorted walk visits descendants before siblings with the same prefix`() {
         var tree = DataTree(hashSeed: 1, extendedTypes: true)
         let paths: [Path] = ["/a", "/a/z", "/a-b", "/a.b", "/a.b/c", "/ab", "/b"]
         for path in paths.sorted() {
@@ -78,7 +78,7 @@ struct InspectionTests {
     }
 
     @Test(arguments: 1...20)
-    func `a difference is what dictionaries of the nodes would say`(seed: Int) {
+    func `a tree diff matches a node-by-node comparison`(seed: Int) {
         let history = RandomHistory(seed: UInt64(seed), count: 150)
         let first = RandomHistory.tree(after: history.entries[..<100]).snapshot
         let second = history.tree.snapshot
@@ -150,7 +150,8 @@ struct InspectionTests {
             ("Sat Nov  1 02:10:57 2026", 1_793_499_057_000),
             ("2024-02-29T12:00", 1_709_208_000_000), ("2000-03-01T00:00:00.5Z", 951_868_800_500),
         ] as [(String, Int64)])
-    func `a time is read as it is meant`(text: String, milliseconds: Int64) {
+    func `a valid timestamp is parsed and survives a round trip`(text: String, milliseconds: Int64)
+    {
         #expect(Timestamp(text)?.milliseconds == milliseconds)
         #expect(Timestamp(Timestamp(milliseconds: milliseconds).text)?.milliseconds == milliseconds)
     }
@@ -165,7 +166,7 @@ struct InspectionTests {
             "2026-11-21T02:10:57.Z", "2026-11-21T02:10:57+1", "2026-11-21T02:10:57Zx", "20261121T",
             "2026-11-21 02:10:57 CET", "Sat Nov 21 02:10:57 CET 2026", "Sat Nov 31 02:10:57 2026",
         ])
-    func `what is no time is refused`(text: String) {
+    func `an invalid timestamp is rejected`(text: String) {
         #expect(Timestamp(text) == nil)
     }
 }

@@ -26,7 +26,7 @@ struct LogInspectionTests {
         #expect(try cursor.next(files)?.file == "log.100000024")
     }
 
-    @Test func `a torn end is noted and the next file goes on`() throws {
+    @Test func `a cursor reports a torn tail and continues with the next file`() throws {
         let directory = try StorageFixture("11-gap-between-logs").copy()
         defer { withExtendedLifetime(directory) {} }
         let files = try directory.files()
@@ -38,7 +38,9 @@ struct LogInspectionTests {
     }
 
     @Test(arguments: [0, 1 << 16])
-    func `who follows sees each transaction once, over several files`(preallocating: Int) throws {
+    func `a following cursor returns each transaction once across log rolls`(preallocating: Int)
+        throws
+    {
         let history = RandomHistory(seed: 3, count: 60)
         let directory = try TemporaryDirectory()
         let files = try directory.files()
@@ -60,7 +62,7 @@ struct LogInspectionTests {
         #expect(try !cursor.refresh(files))
     }
 
-    @Test func `who follows waits for the rest of an entry`() throws {
+    @Test func `a following cursor waits until a partial entry is complete`() throws {
         let history = RandomHistory(seed: 4, count: 3, isSmall: true)
         let directory = try TemporaryDirectory()
         var log = try directory.log(after: .zero)
@@ -123,7 +125,7 @@ struct LogInspectionTests {
             ("04-corrupt-byte-midfile", [.damaged]), ("11-gap-between-logs", [.torn, .gap]),
             ("12-empty-last-log", [.empty]),
         ] as [(String, [LogCheck.Finding.Kind])])
-    func `a check finds what is wrong with logs, and no more`(
+    func `a log check reports exactly the defects of each fixture`(
         name: String, expected: [LogCheck.Finding.Kind]
     ) throws {
         let directory = try StorageFixture(name).copy()

@@ -264,7 +264,7 @@ struct MemberCrashTests {
     }()
 
     @Test(arguments: [false, true])
-    func `H.1, H.3, H.13, H.14: a member finds what it was or what it was to be`(
+    func `H.1, H.3, H.13, H.14: after a crash, a member recovers its old or its new state`(
         hasFaults: Bool
     ) throws {
         var total = Counts()

@@ -32,7 +32,7 @@ struct MemberRecoveryTests {
     // MARK: History
 
     @Test(arguments: [0, 1, 7, 30, 100])
-    func `the last entries of the log are returned as they stand in it`(limit: Int) throws {
+    func `recovery returns the last historyLimit log entries unchanged`(limit: Int) throws {
         var member = try MemberDirectory(seed: 1, preallocating: 4096)
         for _ in 0..<3 {
             try member.append(10)
@@ -44,7 +44,7 @@ struct MemberRecoveryTests {
     }
 
     @Test(arguments: [0, 5])
-    func `the entries are limited in bytes too, except for the last`(count: Int) throws {
+    func `the recovered history obeys its byte limit, but keeps the last entry`(count: Int) throws {
         var member = try MemberDirectory(seed: 1, preallocating: 4096)
         try member.append(30)
         let bytes = logged(member.history.entries.suffix(count)).reduce(0) {
@@ -55,7 +55,7 @@ struct MemberRecoveryTests {
         #expect(recovery.history == logged(member.history.entries.suffix(max(1, count))))
     }
 
-    @Test func `entries of the snapshot's own epoch count, which the tree does not need`() throws {
+    @Test func `the recovered history includes entries that the snapshot already covers`() throws {
         var member = try MemberDirectory(seed: 2)
         try member.append(10)
         try member.snapshot()
@@ -73,7 +73,7 @@ struct MemberRecoveryTests {
 
     /// A leader's snapshot at the beginning of its epoch, in a directory where Apache left the log of
     /// the epoch before: its last entries may never have been committed.
-    @Test func `entries of an epoch before the snapshot's do not count`() throws {
+    @Test func `the recovered history excludes epochs before the snapshot's`() throws {
         var member = try MemberDirectory(seed: 3)
         try member.append(5)
         member.history.begin(epoch: 1)
@@ -95,7 +95,7 @@ struct MemberRecoveryTests {
         #expect(found.history == [])
     }
 
-    @Test func `H.11: entries before a gap do not count`() throws {
+    @Test func `H.11: the recovered history excludes entries before a gap`() throws {
         var member = try MemberDirectory(seed: 5)
         try member.append(10)
         try member.log.roll()
@@ -109,7 +109,7 @@ struct MemberRecoveryTests {
         #expect(found.history == logged(member.history.entries[11...]))
     }
 
-    @Test func `what Apache logged is returned byte by byte`() throws {
+    @Test func `the recovered history has the exact bytes that Apache logged`() throws {
         let directory = try StorageFixture("10-history-no-digest-no-close-body").copy()
         let (found, tree) = try recovery(of: directory, historyLimit: 5)
         #expect(found.history.last?.zxid == tree.zxid)
@@ -165,7 +165,7 @@ struct MemberRecoveryTests {
         #expect(!begun.isUninitialized)
     }
 
-    @Test func `the floor of a tree without snapshot is its end, where the first one will be`()
+    @Test func `without a snapshot, the truncation floor is the last zxid`()
         throws
     {
         let directory = try StorageFixture("13-logs-without-snapshots").copy()
@@ -181,7 +181,7 @@ struct MemberRecoveryTests {
         #expect(!recovery.isUninitialized)
     }
 
-    @Test func `the floor is where a fuzzy snapshot may end`() throws {
+    @Test func `the truncation floor is the last zxid that a fuzzy snapshot may contain`() throws {
         let directory = try StorageFixture("01-history-quorum1").copy()
         let (found, _) = try recovery(of: directory)
         let start = try #require(found.start)
@@ -199,7 +199,7 @@ struct MemberRecoveryTests {
             in: member.directory.files())?.entries
     }
 
-    @Test func `a history goes from the last entry at or before a zxid through another`() throws {
+    @Test func `reading a zxid range returns its entries, or nil if it exceeds the log`() throws {
         var member = try MemberDirectory(seed: 11, preallocating: 4096)
         for _ in 0..<3 {
             try member.append(10)
@@ -230,7 +230,7 @@ struct MemberRecoveryTests {
         #expect(none == nil)
     }
 
-    @Test func `a history that is longer than its limit is none`() throws {
+    @Test func `reading a history beyond the byte limit returns nil`() throws {
         var member = try MemberDirectory(seed: 13)
         try member.append(20)
         let size = member.history.entries[4..<15].reduce(0) { $0 + $1.payload.count }
@@ -239,7 +239,7 @@ struct MemberRecoveryTests {
     }
 
     @Test(arguments: [1, 200, 1000])
-    func `batches that each resume the last make up the history`(batchBytes: Int) throws {
+    func `reading in resumed batches returns the whole history`(batchBytes: Int) throws {
         var member = try MemberDirectory(seed: 15)
         for _ in 0..<3 {
             try member.append(10)
@@ -299,7 +299,7 @@ struct MemberRecoveryTests {
         Issue.record("the scan continued: \(step)")
     }
 
-    @Test func `H.11: a history with a gap is none`() throws {
+    @Test func `H.11: reading a history across a gap returns nil`() throws {
         var member = try MemberDirectory(seed: 14)
         for _ in 0..<3 {
             try member.append(10)
@@ -314,7 +314,7 @@ struct MemberRecoveryTests {
         #expect(try history(member, 5, 9) == nil)
     }
 
-    @Test func `nothing behind the end of a history is looked at`() throws {
+    @Test func `damage after the requested range does not affect a history read`() throws {
         var member = try MemberDirectory(seed: 15)
         try member.append(10)
         var log = try #require(member.directory["log.1"])
@@ -328,7 +328,7 @@ struct MemberRecoveryTests {
         #expect(try history(member, 2, 6)?.count == 5)
     }
 
-    @Test func `a history over the torn end of an earlier log goes on in the next`() throws {
+    @Test func `a history read continues past a torn tail into the next log`() throws {
         var member = try MemberDirectory(seed: 16)
         try member.append(10)
         try member.log.roll()

@@ -56,7 +56,7 @@ struct MemberStartupTests {
         try state.finishRecovery(in: &files)
     }
 
-    @Test func `an empty member is recovering, unless it was told to be new`() throws {
+    @Test func `an empty member is recovering, unless it is declared new`() throws {
         #expect(
             try start(isDry: true) { $0.isMeantToBeEmpty = true }.recovered.condition == .complete)
         #expect(try start(isDry: true).recovered.condition == .recovering(hadData: false))

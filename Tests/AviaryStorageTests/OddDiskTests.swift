@@ -37,7 +37,7 @@ struct OddDiskTests {
 
     // MARK: Another user's files
 
-    @Test func `another user's log that has nothing but room at its end stays`() throws {
+    @Test func `another user's preallocated log is recovered without being trimmed`() throws {
         let sample = try Sample(count: 12)
         sample.disk.foreign = ["log.1"]
         let size = sample.disk.sizes["log.1"]
@@ -60,7 +60,7 @@ struct OddDiskTests {
         #expect(same(recovered.tree.snapshot, history.tree.snapshot))
     }
 
-    @Test func `another user's log may end in a torn entry, but not in one without its mark`()
+    @Test func `another user's torn log is refused only if its terminator needs repair`()
         throws
     {
         let sample = try Sample(count: 12, preallocating: 0)
@@ -79,7 +79,7 @@ struct OddDiskTests {
 
     // MARK: Bad sectors
 
-    @Test func `a snapshot that the disk does not give back is passed over`() throws {
+    @Test func `an unreadable snapshot is skipped`() throws {
         let sample = try Sample(count: 12)
         sample.disk.unreadable = ["snapshot.a"]
         let recovered = try sample.recover()
@@ -98,7 +98,7 @@ struct OddDiskTests {
     }
 
     @Test(arguments: [false, true])
-    func `no transaction is given up because the newest snapshot cannot be used`(
+    func `recovery fails if skipping an unusable snapshot would lose transactions`(
         isDamaged: Bool
     ) throws {
         let sample = try Sample(count: 12)
@@ -117,7 +117,7 @@ struct OddDiskTests {
         #expect(error?.message.contains("lead only to 0xc") == true)
     }
 
-    @Test func `if the disk gives back no snapshot, its own error is told`() throws {
+    @Test func `if no snapshot is readable, the disk's error is reported`() throws {
         let sample = try Sample(count: 12)
         sample.disk.unreadable = ["snapshot.a", "snapshot.0"]
         let error = refusal { () throws(StorageError) in _ = try sample.recover() }
@@ -126,7 +126,7 @@ struct OddDiskTests {
 
     // MARK: What a killed server did not sync
 
-    @Test func `what a start finds in the log outlives a power failure`() throws {
+    @Test func `unsynced entries that recovery has read survive a later power failure`() throws {
         for seed in 1...20 as ClosedRange<UInt64> {
             let sample = try Sample(count: 12, preallocating: 0)
             // A write that went well, and a kill before the sync.
@@ -171,7 +171,7 @@ struct CountedOnTests {
         return directory
     }
 
-    @Test func `a log that counts past an epoch's end is whole`() throws {
+    @Test func `a log whose zxid counter overflows into the next epoch is valid`() throws {
         let directory = try directory()
         let recovered = try directory.recover()
         #expect(recovered.tree.lastProcessedZxid == Zxid(0x1_0000_0018))
@@ -181,7 +181,7 @@ struct CountedOnTests {
         #expect(findings.isEmpty)
     }
 
-    @Test func `the history that is sent to learners begins behind the zxid that no leader uses`()
+    @Test func `after a counter overflow, the history for learners starts at counter 1`()
         throws
     {
         let directory = try directory()
@@ -199,7 +199,7 @@ struct CountedOnTests {
         #expect(read == nil)
     }
 
-    @Test func `a gap at an epoch's end is a gap`() throws {
+    @Test func `a zxid missing at a counter overflow is detected as a gap`() throws {
         #expect(Zxid(0x1_0000_0000).successor(of: Zxid(0xffff_ffff)) == Zxid(0x1_0000_0000))
         #expect(Zxid(0x1_0000_0000).successor(of: Zxid(0xffff_fffe)) != Zxid(0x1_0000_0000))
         #expect(Zxid(0x1_0000_0002).successor(of: Zxid(0xffff_ffff)) == Zxid(0x1_0000_0001))

@@ -35,7 +35,7 @@ struct PosixFilesTests {
         _ = consume first
     }
 
-    @Test func `a lock ends with its owner, though programs are being started`() async throws {
+    @Test func `a lock is released even while child processes are being spawned`() async throws {
         let directory = try TemporaryDirectory()
         let files = try directory.files()
         async let started: Void = {
@@ -45,7 +45,7 @@ struct PosixFilesTests {
         try await started
     }
 
-    @Test func `the directory is made, and known by one name`() throws {
+    @Test func `a missing directory is created, and its path is canonicalized`() throws {
         let directory = try TemporaryDirectory()
         let deep = try PosixFiles(directory: "\(directory.path)/a/b/version-2/")
         #expect(deep.directory == "\(directory.path)/a/b/version-2")
@@ -77,7 +77,7 @@ struct PosixFilesTests {
         #expect(try files.list() == [])
     }
 
-    @Test func `what is on the disk leaves the page cache but for its end`() throws {
+    @Test func `synced data is evicted from the page cache, except for the file's tail`() throws {
         let directory = try TemporaryDirectory()
         var files = try directory.files()
         let piece = (0..<100_000).map { UInt8(truncatingIfNeeded: $0) }
@@ -96,7 +96,7 @@ struct PosixFilesTests {
         #expect(directory["a"] == [[UInt8]](repeating: piece, count: 80).flatMap { $0 })
     }
 
-    @Test func `an error names the file and what the system said`() throws {
+    @Test func `an error includes the file name and the system's message`() throws {
         let directory = try TemporaryDirectory()
         var files = try directory.files()
         do throws(StorageError) {
@@ -111,7 +111,7 @@ struct PosixFilesTests {
         #expect(throws: StorageError.self) { try files.remove("missing") }
     }
 
-    @Test func `files of the wrong directory are refused`() throws {
+    @Test func `a log or snapshot in the wrong directory is refused`() throws {
         let data = try TemporaryDirectory()
         let logs = try TemporaryDirectory()
         for (place, name) in [(data, "log.1"), (logs, "snapshot.1")] {

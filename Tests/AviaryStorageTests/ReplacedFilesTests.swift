@@ -22,7 +22,7 @@ struct ReplacedFilesTests {
         return found
     }
 
-    @Test func `what a snapshot replaces can be read where the log says`() throws {
+    @Test func `files replaced by a snapshot stay readable at the reported path`() throws {
         var member = try MemberDirectory(seed: 1, preallocating: 4096)
         try member.append(10)
         try member.snapshot()
@@ -52,7 +52,7 @@ struct ReplacedFilesTests {
         #expect(all.isEmpty)
     }
 
-    @Test func `what a truncation cuts off is a log of its own`() throws {
+    @Test func `truncated entries are kept as separate, readable logs`() throws {
         var member = try MemberDirectory(seed: 1, preallocating: 4096)
         for _ in 0..<2 {
             try member.append(10)
@@ -69,7 +69,7 @@ struct ReplacedFilesTests {
         #expect(try member.holds(7))
     }
 
-    @Test func `a truncation of nothing keeps nothing`() throws {
+    @Test func `a truncation that removes no entry keeps no replaced files`() throws {
         var member = try MemberDirectory(seed: 1, preallocating: 4096)
         try member.append(3)
         let kept = try member.log.truncate(after: Zxid(3), in: &member.store)
@@ -77,7 +77,7 @@ struct ReplacedFilesTests {
         #expect(replaced(member.directory) == [])
     }
 
-    @Test func `a damaged end is cut off all the same, and kept as it is`() throws {
+    @Test func `a damaged tail is still truncated, and kept in full`() throws {
         var member = try MemberDirectory(seed: 1)
         try member.append(9)
         let log = try #require(member.directory["log.1"])
@@ -90,7 +90,7 @@ struct ReplacedFilesTests {
         #expect(kept.count == log.count - size + 16)
     }
 
-    @Test func `the next purge but one removes them, and there are never more than two`() throws {
+    @Test func `at most two sets of replaced files are kept, each until its second purge`() throws {
         var member = try MemberDirectory(seed: 1)
         func numbers(_ directory: TemporaryDirectory) -> Set<Int> {
             Set(directory.names.compactMap { ReplacedFiles.parse($0)?.number })
@@ -114,7 +114,7 @@ struct ReplacedFilesTests {
         #expect(numbers(member.directory) == [])
     }
 
-    @Test func `a leader's snapshot that is sent again does not push out what was there first`()
+    @Test func `repeated snapshots from a leader do not evict the first replaced files`()
         throws
     {
         var member = try MemberDirectory(seed: 1)
@@ -127,7 +127,7 @@ struct ReplacedFilesTests {
         #expect(replaced(member.directory) == ["replaced.1.log.1", "replaced.1.snapshot.0"])
     }
 
-    @Test func `an empty tree is not worth keeping`() throws {
+    @Test func `replacing an empty tree keeps no replaced files`() throws {
         var member = try MemberDirectory(seed: 1)
         let received = RandomHistory(seed: 2, count: 3).tree.snapshot
         let kept = try member.log.replace(with: received, in: &member.store)
@@ -135,7 +135,7 @@ struct ReplacedFilesTests {
         #expect(member.directory.names == ["snapshot.3"])
     }
 
-    @Test func `logs and snapshots are kept where they were`() throws {
+    @Test func `replaced logs and snapshots stay in their own directories`() throws {
         let data = try TemporaryDirectory()
         let logs = try TemporaryDirectory()
         var store = SnapshotStore(files: try data.files(), logFiles: try logs.files())
@@ -154,7 +154,7 @@ struct ReplacedFilesTests {
         #expect(replaced(data) + replaced(logs) == [])
     }
 
-    @Test func `they go when a snapshot of the leader has no other room`() throws {
+    @Test func `replaced files are deleted if a leader's snapshot needs their space`() throws {
         let disk = SimulatedDisk()
         var store = SnapshotStore(
             files: SimulatedFiles(disk: disk), logFiles: SimulatedFiles(disk: disk))

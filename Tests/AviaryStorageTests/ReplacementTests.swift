@@ -9,7 +9,7 @@ import Testing
 /// A snapshot from a leader in the place of everything.
 struct ReplacementTests {
     @Test(arguments: [5, 20, 40])
-    func `H.3, ZOOKEEPER-2846: a received snapshot is all there is, older or newer than the log`(
+    func `H.3, ZOOKEEPER-2846: a received snapshot replaces all data, whether older or newer`(
         zxid: Int
     ) throws {
         var member = try MemberDirectory(seed: 1, preallocating: 4096)
@@ -30,7 +30,7 @@ struct ReplacementTests {
         #expect(notes == [])
     }
 
-    @Test func `what was appended and not flushed is replaced like the rest`() throws {
+    @Test func `a received snapshot also replaces unflushed entries`() throws {
         var member = try MemberDirectory(seed: 1)
         member.history.extend(by: 9)
         member.log.append(member.history.entries)
@@ -43,7 +43,7 @@ struct ReplacementTests {
     }
 
     @Test(arguments: [SnapshotCompression.gz, .snappy])
-    func `a received snapshot may be written packed`(compression: SnapshotCompression) throws {
+    func `a received snapshot can be stored compressed`(compression: SnapshotCompression) throws {
         let directory = try TemporaryDirectory()
         var store = SnapshotStore(
             files: try directory.files(), logFiles: try directory.files(),
@@ -85,7 +85,8 @@ struct ReplacementTests {
     }
 
     /// The tree that Apache's leader sends may be ahead of its zxid, so its digest would be wrong.
-    @Test func `the digest of a received tree is not held against what follows`() throws {
+    @Test
+    func `replaying a log over a fuzzy received snapshot reports no digest mismatch`() throws {
         let history = RandomHistory(seed: 4, count: 60)
         var ahead = RandomHistory.tree(after: history.entries[..<50])
         ahead.finishLoading(zxid: Zxid(40))
@@ -154,7 +155,7 @@ struct ReplacementTests {
         #expect(directory.names == ["log.1", "snapshot.0"])
     }
 
-    @Test func `a marker that is left over does not touch logs that were begun since`() throws {
+    @Test func `a stale replacement marker does not affect newer logs`() throws {
         let directory = try TemporaryDirectory()
         let received = RandomHistory(seed: 6, count: 12)
         var store = try directory.store()
@@ -170,7 +171,8 @@ struct ReplacementTests {
         #expect(directory.names == ["log.d", "snapshot.c"])
     }
 
-    @Test func `nothing is removed for a snapshot that is damaged, missing or not named`() throws {
+    @Test
+    func `a replacement marker without a valid snapshot is refused, and removes nothing`() throws {
         for damage in 0..<3 {
             let directory = try TemporaryDirectory()
             _ = try interrupted(in: directory)
@@ -185,7 +187,7 @@ struct ReplacementTests {
         }
     }
 
-    @Test func `a rehearsal says that the server has to complete it`() throws {
+    @Test func `a dry run refuses an interrupted replacement and removes no file`() throws {
         let directory = try TemporaryDirectory()
         _ = try interrupted(in: directory)
         let names = directory.names
@@ -199,7 +201,7 @@ struct ReplacementTests {
         #expect(directory.names == names)
     }
 
-    @Test func `a replacement completes the one before it that failed`() throws {
+    @Test func `a replacement that failed at any point succeeds when retried`() throws {
         let disk = SimulatedDisk()
         let history = RandomHistory(seed: 1, count: 20)
         let received = RandomHistory(seed: 6, count: 12)

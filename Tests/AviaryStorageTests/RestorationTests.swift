@@ -48,7 +48,7 @@ struct RestorationTests {
     }
 
     @Test(arguments: 1...10)
-    func `every transaction of a backup can be gone back to`(seed: Int) throws {
+    func `a full backup can be restored to any zxid or time that it covers`(seed: Int) throws {
         let history = RandomHistory(seed: UInt64(seed), count: 60)
         let directory = try TemporaryDirectory()
         var log = try directory.log(after: .zero)
@@ -79,7 +79,7 @@ struct RestorationTests {
         #expect(early.message.contains("0x2e to 0x3c"))
     }
 
-    @Test func `every transaction of a real history can be gone back to, but for its config`()
+    @Test func `Apache's data can be restored to any zxid, except for the config node`()
         throws
     {
         let directory = try StorageFixture("01-history-quorum1").copy()
@@ -99,7 +99,7 @@ struct RestorationTests {
         }
     }
 
-    @Test func `a fuzzy snapshot leads to nothing before the last transaction in it`() throws {
+    @Test func `restoring to a zxid inside the oldest fuzzy snapshot is refused`() throws {
         let directory = try StorageFixture("01-history-quorum1").copy()
         directory["snapshot.0"] = nil
         for zxid in [0x1_0000_0022, 0x1_0000_0023] as [Int64] {
@@ -113,7 +113,7 @@ struct RestorationTests {
     /// Apache's server notes a digest after it has applied a transaction, so that a snapshot may hold
     /// the next one already. A deletion shows in no stat of it.
     @Test(arguments: [3, 5] as [Int64])
-    func `a snapshot that lacks what the transaction after its digest deletes is no start for it`(
+    func `a restore skips a fuzzy snapshot that already reflects a delete after the target`(
         name: Int64
     ) throws {
         let directory = try TemporaryDirectory()
@@ -182,7 +182,7 @@ struct RestorationTests {
         directory[name] = Array(bytes.readableBytesView)
     }
 
-    @Test func `what its nodes show makes a snapshot without a digest fuzzy`() throws {
+    @Test func `a snapshot with a node newer than the target cannot be restored`() throws {
         var tree = DataTree(hashSeed: 1, extendedTypes: true)
         var stat = StatPersisted()
         stat.mzxid = Zxid(9)
@@ -195,7 +195,7 @@ struct RestorationTests {
         #expect(refusal(directory, to: .zxid(Zxid(7)))?.message.contains("0x9") == true)
     }
 
-    @Test func `damage behind the target does not matter`() throws {
+    @Test func `damage after the target zxid does not prevent a restore`() throws {
         let directory = try StorageFixture("04-corrupt-byte-midfile").copy()
         let restored = try restore(directory, to: .zxid(Zxid(0x1_0000_0054)))
         #expect(restored.zxid == Zxid(0x1_0000_0054))
@@ -216,7 +216,7 @@ struct RestorationTests {
 
     // MARK: A new epoch
 
-    @Test func `what is restored begins an epoch, and its log goes on there`() throws {
+    @Test func `a restored directory starts a new epoch, in which its log continues`() throws {
         let directory = try StorageFixture("01-history-quorum1").copy()
         let files = ReadOnlyFiles(try directory.files())
         var restoration = Restoration(Restoration.Settings(recovery: .tests))
@@ -242,7 +242,7 @@ struct RestorationTests {
         #expect(try NewestZxid.find(snapshots: target, logs: target) == begins.next)
     }
 
-    @Test func `a history goes on only with its zxids, and then with its marks`() throws {
+    @Test func `a restore keeps the history id and recovering marker only with the zxids`() throws {
         let directory = try StorageFixture("01-history-quorum1").copy()
         var source = try directory.files()
         try HistoryFile.save(HistoryID(value: 42), in: &source)
@@ -292,7 +292,7 @@ struct RestorationTests {
         }
     }
 
-    @Test func `how far files go is known though they are damaged`() throws {
+    @Test func `the newest zxid and epoch are found even in damaged files`() throws {
         let directory = try StorageFixture("04-corrupt-byte-midfile").copy()
         let files = try directory.files()
         let newest = try NewestZxid.find(snapshots: files, logs: files)
@@ -308,7 +308,7 @@ struct RestorationTests {
 
     // MARK: Subtrees
 
-    @Test func `a subtree has what is in it and what leads to it`() throws {
+    @Test func `restoring a subtree keeps its descendants and ancestors`() throws {
         let directory = try StorageFixture("01-history-quorum1").copy()
         let whole = try restore(directory, to: .end)
         let part = try restore(directory, to: .end) { settings in
@@ -326,7 +326,7 @@ struct RestorationTests {
         }
     }
 
-    @Test func `a subtree can move, and what its new path needs is made`() throws {
+    @Test func `restoring a subtree to a new path creates the missing parents`() throws {
         let directory = try StorageFixture("01-history-quorum1").copy()
         let whole = try restore(directory, to: .end)
         let part = try restore(directory, to: .end) { settings in
@@ -346,7 +346,7 @@ struct RestorationTests {
         #expect(grafted.views["/"]?.children == ["all", "zookeeper"])
     }
 
-    @Test func `a subtree that cannot be is refused`() throws {
+    @Test func `an invalid, reserved, missing or ephemeral subtree is refused`() throws {
         for (path, newPath) in [
             ("/zookeeper", nil), ("/zookeeper/quota/a", nil), ("/a", "/"), ("/a", "/zookeeper/b"),
             ("a", nil), ("/a/", nil), ("/a", "b"),

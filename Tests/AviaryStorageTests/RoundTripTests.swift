@@ -49,7 +49,7 @@ struct RoundTripTests {
     }
 
     @Test(arguments: seeds)
-    func `a snapshot that holds more than its name says is brought to the same end`(
+    func `replaying the log over a fuzzy snapshot yields the same tree`(
         seed: UInt64
     ) throws {
         // As Apache writes them: named when they were begun, with what was applied meanwhile.
@@ -116,7 +116,7 @@ struct RoundTripTests {
         #expect(directory["log.1"] == before)
     }
 
-    @Test func `a file without entries is begun again`() throws {
+    @Test func `an existing log file without entries is reused`() throws {
         let history = RandomHistory(seed: 1, count: 3)
         let header = LogFormat.header
         for bytes in [[], header, Array(header.prefix(5)), [UInt8](repeating: 0, count: 65552)] {
@@ -131,7 +131,7 @@ struct RoundTripTests {
         }
     }
 
-    @Test func `rolling gives back the room that was reserved`() throws {
+    @Test func `rolling a log releases its preallocated space`() throws {
         let history = RandomHistory(seed: 1, count: 3)
         let directory = try TemporaryDirectory()
         var log = try directory.log(after: .zero, preallocating: 1 << 20)
@@ -143,7 +143,7 @@ struct RoundTripTests {
         #expect(directory["log.1"]?.count == used)
     }
 
-    @Test func `a log longer than its limit is followed by another`() throws {
+    @Test func `a log rolls when it exceeds its size limit`() throws {
         let history = RandomHistory(seed: 1, count: 100)
         let directory = try TemporaryDirectory()
         var log = TransactionLog(
@@ -156,7 +156,7 @@ struct RoundTripTests {
         #expect(directory.names.count > 2)
     }
 
-    @Test func `H.22: a purge leaves what a start needs`() throws {
+    @Test func `H.22: a purge keeps the newest valid snapshots and their logs`() throws {
         var history = RandomHistory(seed: 3)
         let directory = try TemporaryDirectory()
         var store = try directory.store()
@@ -193,7 +193,7 @@ struct RoundTripTests {
         #expect(same(try directory.recover().tree.snapshot, history.tree.snapshot))
     }
 
-    @Test func `H.22: a purge with too few whole snapshots removes nothing`() throws {
+    @Test func `H.22: a purge with too few valid snapshots removes nothing`() throws {
         let directory = try StorageFixture("05-snapshot-bad-checksum").copy()
         let names = directory.names
         var store = try directory.store()

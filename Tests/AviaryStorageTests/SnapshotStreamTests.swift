@@ -90,7 +90,7 @@ struct SnapshotStreamTests {
     }
 
     @Test(arguments: [1, 2, 3, 4])
-    func `a tree is the same after it was sent in any pieces`(seed: UInt64) throws {
+    func `a streamed tree arrives unchanged, however the stream is split`(seed: UInt64) throws {
         let history = RandomHistory(seed: seed, count: 300)
         let snapshot = history.tree.snapshot
         var random = SeededRandom(seed: seed)
@@ -108,13 +108,13 @@ struct SnapshotStreamTests {
         }
     }
 
-    @Test func `a tree of nothing but what every server has is sent whole`() throws {
+    @Test func `a tree with only the built-in nodes is streamed unchanged`() throws {
         let snapshot = DataTree(hashSeed: 1, extendedTypes: true).snapshot
         let tree = try Self.read(Self.write(snapshot), zxid: .zero) { 1 }
         #expect(try same(#require(tree), snapshot))
     }
 
-    @Test func `pieces are as long as asked for, and no longer than a record more`() throws {
+    @Test func `a chunk exceeds the requested size by at most one record`() throws {
         let history = RandomHistory(seed: 9, count: 200)
         var writer = SnapshotStreamWriter(history.tree.snapshot)
         var buffer = ByteBuffer()
@@ -133,7 +133,8 @@ struct SnapshotStreamTests {
         #expect(buffer.readableBytes == rest)
     }
 
-    @Test func `H.47: what Apache sent is read and sent on with the same content`() throws {
+    @Test
+    func `H.47: Apache's snapshot streams are read and re-sent with the same content`() throws {
         let recordings = try Recording.all()
         #expect(recordings.count == 3)
         for recording in recordings {
@@ -159,7 +160,7 @@ struct SnapshotStreamTests {
         }
     }
 
-    @Test func `H.47: no beginning of a stream is taken for the whole`() throws {
+    @Test func `H.47: a stream is complete only after its last byte`() throws {
         for recording in try Recording.all() {
             var reader = SnapshotStreamReader(hashSeed: 42, extendedTypes: true)
             var buffer = ByteBuffer()
@@ -208,7 +209,7 @@ struct SnapshotStreamTests {
         return Array(buffer.readableBytesView)
     }
 
-    @Test func `H.47: a wrong signature is refused as soon as its length is there`() {
+    @Test func `H.47: a wrong signature is refused, and a wrong signature length at once`() {
         #expect(!Self.isRefused(Self.stream(nodes: [("", 0)])))
         #expect(Self.isRefused(Self.stream(nodes: [("", 0)], end: "BenWasHerf")))
         #expect(Self.isRefused(Self.stream(nodes: [("", 0)], end: "Ben")))
@@ -217,7 +218,7 @@ struct SnapshotStreamTests {
         #expect(Self.isRefused(Array(long.dropLast(13))))
     }
 
-    @Test func `nodes that make no tree are refused`() {
+    @Test func `a stream whose nodes do not form a tree is refused`() {
         let trees: [[(path: String, data: Int)]] = [
             [], [("/a", 0)], [("", 0), ("", 0)], [("", 0), ("/a/b", 0)], [("", 0), ("a", 0)],
             [("", 0), ("/a", 0), ("/a", 0)], [("", 0), ("//", 0)], [("", 0), ("//a", 0)],
@@ -227,7 +228,7 @@ struct SnapshotStreamTests {
         #expect(!Self.isRefused(Self.stream(nodes: [("", 0), ("/a", 0), ("/a/b", 0)])))
     }
 
-    @Test func `H.47: lengths and counts are bounded before anything is kept for them`() {
+    @Test func `H.47: negative counts and oversized lengths are refused before their data`() {
         func ints(_ values: Int32...) -> [UInt8] {
             values.flatMap { value in
                 (0..<4).map { UInt8(truncatingIfNeeded: value >> (24 - 8 * $0)) }
@@ -256,7 +257,7 @@ struct SnapshotStreamTests {
         #expect(!Self.isRefused(list, maximumLength: 1000))
     }
 
-    @Test func `no flipped bit stops the process`() throws {
+    @Test func `a flipped bit in a stream never crashes the reader`() throws {
         let history = RandomHistory(seed: 3, count: 60, isSmall: true)
         let stream = Self.write(history.tree.snapshot)
         var refused = 0
@@ -274,7 +275,7 @@ struct SnapshotStreamTests {
         #expect(refused > stream.count / 10)
     }
 
-    @Test func `the content of a file is as long as it says beforehand`() throws {
+    @Test func `SnapshotContent matches its announced size and the snapshot file`() throws {
         let snapshot = RandomHistory(seed: 8, count: 500).tree.snapshot
         var content = SnapshotContent(snapshot)
         let byteCount = content.byteCount

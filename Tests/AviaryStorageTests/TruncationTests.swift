@@ -50,7 +50,7 @@ struct MemberDirectory: ~Copyable {
 
 struct TruncationTests {
     @Test(arguments: [0, 4096], [1, 2, 14, 15, 29, 30])
-    func `H.13: the file is cut behind the transaction, and later files go`(
+    func `H.13: a truncation cuts the log after the target and removes later logs`(
         preallocated: Int, kept: Int
     ) throws {
         var member = try MemberDirectory(seed: 1, preallocating: preallocated)
@@ -73,7 +73,7 @@ struct TruncationTests {
         #expect(try member.holds(kept + 7))
     }
 
-    @Test func `what was appended and not flushed is truncated like the rest`() throws {
+    @Test func `a truncation also removes unflushed entries`() throws {
         var member = try MemberDirectory(seed: 2)
         try member.append(3)
         member.history.extend(by: 5)
@@ -82,7 +82,7 @@ struct TruncationTests {
         #expect(try member.holds(6))
     }
 
-    @Test func `to truncate nothing changes nothing`() throws {
+    @Test func `truncating after the last zxid keeps every entry`() throws {
         var member = try MemberDirectory(seed: 2)
         try member.append(5)
         try member.truncate(after: Zxid(5))
@@ -92,7 +92,7 @@ struct TruncationTests {
         #expect(try member.holds(6))
     }
 
-    @Test func `H.50: a log of the same name may be begun after a truncation`() throws {
+    @Test func `H.50: a log's file name can be reused after a truncation`() throws {
         var member = try MemberDirectory(seed: 3)
         try member.append(4)
         try member.log.roll()
@@ -105,7 +105,7 @@ struct TruncationTests {
         #expect(try member.holds(6))
     }
 
-    @Test func `H.1: snapshots with a later name go`() throws {
+    @Test func `H.1: a truncation removes snapshots named for a later zxid`() throws {
         var member = try MemberDirectory(seed: 4)
         for _ in 0..<3 {
             try member.append(10)
@@ -118,7 +118,7 @@ struct TruncationTests {
 
     /// As Apache writes them: named when they were begun, with what was applied meanwhile.
     @Test(arguments: [12, 15, 16, 19])
-    func `H.1: a snapshot that may hold later transactions goes, whatever its name`(
+    func `H.1: a truncation removes a fuzzy snapshot that may hold later transactions`(
         truncated: Int
     ) throws {
         var member = try MemberDirectory(seed: 5)
@@ -135,7 +135,9 @@ struct TruncationTests {
 
     /// The digest section alone, the last zxid alone, or only the stat of a node tells of it.
     @Test(arguments: ["digest", "last", "node"])
-    func `H.1: each part of a snapshot can tell that it is later`(part: String) throws {
+    func `H.1: a later zxid is detected in a snapshot's nodes, digest or trailer`(part: String)
+        throws
+    {
         let history = RandomHistory(seed: 6, count: 30)
         let directory = try TemporaryDirectory()
         var files = try directory.files()
@@ -167,7 +169,7 @@ struct TruncationTests {
             try reader.survey(files).reach == (part == "node" ? after.newestVisibleZxid : Zxid(25)))
     }
 
-    @Test func `a transaction that only a snapshot has can be gone back to`() throws {
+    @Test func `a truncation can target a zxid that only a snapshot holds`() throws {
         var member = try MemberDirectory(seed: 7)
         try member.append(10)
         let installed = RandomHistory(seed: 70, count: 25)
@@ -182,7 +184,7 @@ struct TruncationTests {
         #expect(member.directory.namesInUse == ["log.1a", "snapshot.19"])
     }
 
-    @Test func `H.13: what is not there is not truncated to, and nothing changes`() throws {
+    @Test func `H.13: truncating to an unavailable zxid fails and changes nothing`() throws {
         var member = try MemberDirectory(seed: 8)
         try member.append(10)
         try member.snapshot()
@@ -203,7 +205,7 @@ struct TruncationTests {
         #expect(try member.holds(15))
     }
 
-    @Test func `a way back over a gap in the logs is none`() throws {
+    @Test func `truncating to a zxid after a gap in the logs fails`() throws {
         var member = try MemberDirectory(seed: 9)
         for _ in 0..<3 {
             try member.append(10)
@@ -215,7 +217,7 @@ struct TruncationTests {
         #expect(member.directory.names == names)
     }
 
-    @Test func `a snapshot that cannot be read is no way back`() throws {
+    @Test func `a truncation fails if the snapshot that it needs is corrupt`() throws {
         var member = try MemberDirectory(seed: 10)
         try member.append(10)
         try member.snapshot()

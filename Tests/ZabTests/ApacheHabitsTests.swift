@@ -22,7 +22,7 @@ struct ApacheHabitsTests {
     }
 
     /// Source: the comment at the end of Learner.syncWithLeader, ZooKeeper 3.9.5.
-    @Test func `proposals that the snapshot has already are passed over`() {
+    @Test func `a learner skips proposals that its snapshot already contains`() {
         var bench = accepted()
         _ = bench.fromLeader(.snap(zxid(2, 5)))
         bench.step(.snapshotReceived(zxid(2, 5), link))
@@ -45,7 +45,7 @@ struct ApacheHabitsTests {
     }
 
     /// The leader ends a link over which none of them is acknowledged.
-    @Test func `what comes behind the history is acknowledged, committed or not`() {
+    @Test func `a proposal after NEWLEADER is acknowledged even if it is already committed`() {
         var bench = accepted()
         _ = bench.fromLeader(.diff(zxid(1, 2)))
         _ = bench.fromLeader(.newLeader(zxid(2, 0), configuration: PeerBench.configuration))
@@ -126,7 +126,7 @@ struct ApacheHabitsTests {
     }
 
     /// With `reconfigEnabled` the first leader of Apache's gives the configuration a version.
-    @Test func `a later version of the configuration is taken over if its members are the same`()
+    @Test func `a newer configuration version is adopted only if its members are the same`()
         throws
     {
         let own: ByteString = "server.1=a:1:2:participant\nserver.3=b:1:2:participant\nversion=0"

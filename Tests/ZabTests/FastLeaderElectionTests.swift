@@ -40,7 +40,7 @@ struct FastLeaderElectionTests {
         #expect(bench.election.deadline == Instant(milliseconds: 200))
     }
 
-    @Test func `a favourite that follows another server is given up`() {
+    @Test func `a server withdraws its vote for a candidate that follows another server`() {
         var bench = looking()
         bench.receive(heard(leader: 3), from: 3)
         bench.receive(heard(.following, leader: 1), from: 3, at: 1)
@@ -77,7 +77,7 @@ struct FastLeaderElectionTests {
 
     /// Else a server that missed this vote, and asks more often than this one repeats it, would
     /// never learn of it.
-    @Test func `what is heard does not put off the next sending`() {
+    @Test func `receiving a vote does not postpone the next retransmission`() {
         var bench = looking()
         bench.receive(heard(leader: 1), from: 1, at: 150)
         bench.effects.removeAll()
@@ -93,21 +93,21 @@ struct FastLeaderElectionTests {
         (Vote(leader: ServerID(3), zxid: Zxid(9), peerEpoch: -1), false),
         (Vote(leader: ServerID(3), zxid: Zxid(-1), peerEpoch: 0), false),
     ])
-    func `epoch comes before zxid and zxid before id`(vote: Vote, isBetter: Bool) {
+    func `votes are ranked by epoch, then zxid, then server id`(vote: Vote, isBetter: Bool) {
         let own = Vote(leader: ServerID(2), zxid: .zero, peerEpoch: 0)
         let verifier = QuorumVerifier(majorityOf: servers)
         #expect(vote.isBetter(than: own, in: verifier) == isBetter)
         #expect(!own.isBetter(than: own, in: verifier))
     }
 
-    @Test func `a better vote is taken over and told to all`() {
+    @Test func `a better vote is adopted and broadcast`() {
         var bench = looking()
         bench.receive(heard(leader: 3, zxid: 4), from: 3)
         let vote = heard(leader: 3, zxid: 4)
         #expect(bench.effects == [.send(vote, to: servers[0]), .send(vote, to: servers[2])])
     }
 
-    @Test func `a majority decides once nothing better came for a while`() {
+    @Test func `a majority decides if no better vote arrives within finalizeWait`() {
         var bench = looking()
         bench.receive(heard(leader: 3), from: 3, at: 10)
         bench.effects.removeAll()
@@ -121,7 +121,7 @@ struct FastLeaderElectionTests {
         #expect(bench.election.deadline == nil)
     }
 
-    @Test func `a better vote undoes a decision that is as good as made`() {
+    @Test func `a better vote during finalizeWait changes the result`() {
         var bench = looking()
         bench.receive(heard(leader: 2), from: 1, at: 10)
         bench.receive(heard(leader: 3), from: 3, at: 100)
@@ -131,7 +131,7 @@ struct FastLeaderElectionTests {
         #expect(bench.election.vote.leader == ServerID(3))
     }
 
-    @Test func `nobody is waited for once all have voted the same`() {
+    @Test func `a unanimous vote decides without waiting`() {
         var bench = looking()
         bench.receive(heard(leader: 3), from: 3, at: 10)
         bench.effects.removeAll()
@@ -139,7 +139,7 @@ struct FastLeaderElectionTests {
         #expect(bench.effects == [.decided(bench.election.vote)])
     }
 
-    @Test func `nobody is waited for who cannot be reached`() {
+    @Test func `a majority does not wait for an unreachable voter`() {
         var bench = looking()
         bench.step(.lost(servers[0]), at: 1)
         bench.receive(heard(leader: 3), from: 3, at: 10)
@@ -147,7 +147,7 @@ struct FastLeaderElectionTests {
         #expect(bench.election.vote.leader == ServerID(3))
     }
 
-    @Test func `who is lost while a decision waits ends the wait`() {
+    @Test func `losing the last undecided voter ends finalizeWait early`() {
         var bench = looking()
         bench.receive(heard(leader: 3), from: 3, at: 10)
         bench.effects.removeAll()
@@ -155,7 +155,7 @@ struct FastLeaderElectionTests {
         #expect(bench.effects == [.decided(bench.election.vote)])
     }
 
-    @Test func `who is found again is waited for`() {
+    @Test func `a majority waits for a voter that has reconnected`() {
         var bench = looking()
         bench.step(.lost(servers[0]), at: 1)
         bench.step(.found(servers[0]), at: 2)
@@ -166,7 +166,7 @@ struct FastLeaderElectionTests {
         #expect(bench.effects.last == .decided(bench.election.vote))
     }
 
-    @Test func `H.37: a straggler's round is raised by an answer, and not counted`() {
+    @Test func `H.37: a vote from an earlier round is answered but not counted`() {
         var bench = looking()
         bench.receive(heard(leader: 3, round: 5), from: 3)
         bench.effects.removeAll()
@@ -175,7 +175,7 @@ struct FastLeaderElectionTests {
         #expect(bench.election.vote.leader == ServerID(3))
     }
 
-    @Test func `H.37: a later round clears what was counted and begins from the own vote`() {
+    @Test func `H.37: a vote from a later round restarts the election in that round`() {
         var bench = looking(zxid: 7)
         bench.receive(heard(leader: 3, zxid: 6), from: 3)
         bench.effects.removeAll()
@@ -196,7 +196,7 @@ struct FastLeaderElectionTests {
     }
 
     /// Guards the leader check: followers that have not noticed a leader's death elect nobody.
-    @Test func `H.37: a leader is joined only if it says itself that it leads`() {
+    @Test func `H.37: a server joins a leader only after the leader itself confirms its role`() {
         var bench = looking()
         bench.receive(heard(.following, leader: 3, round: 7, epoch: 2), from: 1)
         bench.effects.removeAll()
@@ -225,7 +225,7 @@ struct FastLeaderElectionTests {
     }
 
     /// Zxid and round of the election differ among those that joined at different times.
-    @Test func `those that have a leader agree by leader and epoch alone`() {
+    @Test func `votes for an established leader must match only in leader and epoch`() {
         var bench = looking()
         bench.receive(heard(.following, leader: 3, zxid: 4, round: 6, epoch: 2), from: 1)
         bench.receive(heard(.leading, leader: 3, zxid: 9, round: 7, epoch: 2), from: 3)
@@ -236,7 +236,7 @@ struct FastLeaderElectionTests {
         #expect(other.election.state == .looking)
     }
 
-    @Test func `a server that is followed already leads only in its own round`() {
+    @Test func `a server that others follow leads only if their votes are from its round`() {
         var bench = looking()
         bench.receive(heard(.following, leader: 2, round: 9), from: 1)
         bench.receive(heard(.following, leader: 2, round: 9), from: 3)
@@ -246,7 +246,7 @@ struct FastLeaderElectionTests {
         #expect(bench.election.state == .leading)
     }
 
-    @Test func `H.38: once decided, only those that look are answered, with the confirmed epoch`() {
+    @Test func `H.38: a decided server answers only looking ones, with the confirmed epoch`() {
         var bench = looking()
         bench.receive(heard(leader: 3), from: 3)
         bench.step(.deadlinePassed, at: 1000)
@@ -262,7 +262,7 @@ struct FastLeaderElectionTests {
         #expect(bench.effects.isEmpty)
     }
 
-    @Test func `H.36: who cannot vote is answered and not counted, and not too often`() {
+    @Test func `H.36: a non-voter's votes are not counted, and replies are rate-limited`() {
         var bench = looking()
         bench.effects.removeAll()
         for time in [0, 1, 150, 260] as [Int64] {
@@ -288,13 +288,13 @@ struct FastLeaderElectionTests {
         #expect(bench.effects == [.send(heard(.following, leader: 3), to: ServerID(9))])
     }
 
-    @Test func `a vote for one that cannot vote is passed over`() {
+    @Test func `a vote for a non-voter is ignored`() {
         var bench = looking()
         bench.receive(heard(leader: 9, zxid: 9), from: 3)
         #expect(bench.election.vote.leader == ServerID(2))
     }
 
-    @Test func `an observer takes over what voters want and does not count itself`() {
+    @Test func `an observer adopts the voters' choice and does not count itself`() {
         var bench = looking(settings(9, isObserver: true))
         #expect(bench.election.vote == .nobody)
         bench.receive(heard(leader: 3), from: 3)
@@ -305,7 +305,7 @@ struct FastLeaderElectionTests {
         #expect(bench.election.state == .observing)
     }
 
-    @Test func `a server that weighs nothing is not elected`() {
+    @Test func `a server with zero weight is not elected`() {
         let group = QuorumVerifier.Group(
             servers.map { .init($0, weight: $0 == ServerID(3) ? 0 : 1) })
         let verifier = QuorumVerifier(groups: [group])
@@ -313,7 +313,7 @@ struct FastLeaderElectionTests {
         #expect(!three.isBetter(than: .nobody, in: verifier))
     }
 
-    @Test func `a lone voter elects itself without a word`() {
+    @Test func `a lone voter elects itself without sending a vote`() {
         var bench = ElectionBench(
             QuorumSettings(
                 server: ServerID(1), ensemble: EnsembleConfiguration(voters: [ServerID(1)])))

@@ -23,7 +23,7 @@ struct FoundingTests {
     }
 
     /// The absent voter may have data of any epoch, and clients that have seen it.
-    @Test func `a majority founds one after a short wait, whatever initLimit is`() {
+    @Test func `a majority founds an ensemble after a short wait, regardless of initLimit`() {
         var bench = PeerBench(3, with: .empty) { $0.initLimit = 30_000 }
         bench.hear(1, .empty)
         _ = bench.pass(9800)
@@ -44,7 +44,9 @@ struct FoundingTests {
     }
 
     @Test(arguments: Obstacle.allCases)
-    func `a majority does not found one`(obstacle: Obstacle) {
+    func `a majority founds no ensemble if a setting or a trace of data forbids it`(
+        obstacle: Obstacle
+    ) {
         var bench = PeerBench(3, with: .empty, .recovering(hadData: obstacle == .setAside)) {
             $0.foundsWithAllVoters = obstacle == .allVoters
             $0.joinsOnly = obstacle == .joinOnly
@@ -136,13 +138,13 @@ struct FoundingTests {
         #expect(bench.vote?.leader == ServerID(2))
     }
 
-    @Test func `a voter that was told to be new votes at once`() {
+    @Test func `an empty voter that is declared new votes at once`() {
         var bench = PeerBench(3)
         bench.step(.started)
         #expect(bench.vote == candidate)
     }
 
-    @Test func `a voter whose weight is a quorum waits for the others all the same`() {
+    @Test func `an empty voter waits for the others even if its own weight is a quorum`() {
         var bench = PeerBench(1, with: .empty) {
             $0.ensemble = EnsembleConfiguration(
                 voters: servers(1, 2, 3), groups: [.init(id: 1, servers: servers(1, 2, 3))],
@@ -154,7 +156,7 @@ struct FoundingTests {
         #expect(bench.effects.contains(.connect(to: ServerID(3), LinkID(1))))
     }
 
-    @Test func `a voter abstains again when one that it needs is lost`() {
+    @Test func `an empty voter abstains again when it loses the only voter with data`() {
         var bench = PeerBench(1, of: 5, with: .empty)
         for server in 2...4 as ClosedRange<Int64> { bench.hear(server, .empty) }
         bench.hear(5, .complete())
@@ -224,7 +226,7 @@ struct FoundingTests {
     }
 
     /// They were recovering when they last voted, in the election that founded the ensemble.
-    @Test func `what voters said in an earlier election does not make them recovering`() {
+    @Test func `votes from an earlier election do not mark their senders as recovering`() {
         var peers = KnownPeers()
         let vote = Notification(
             state: .looking, leader: ServerID(2), zxid: .none, electionEpoch: 1, peerEpoch: 0,
@@ -243,7 +245,7 @@ struct FoundingTests {
 
     /// After a reconfiguration has named the leader, the first vote opens the first election link to it.
     @Test(arguments: [false, true])
-    func `a failed leader is passed over until it has been away`(wasLost: Bool) {
+    func `a failed leader gets no vote until it has disconnected and returned`(wasLost: Bool) {
         var bench = PeerBench(1, with: .complete())
         bench.hear(3, .complete())
         _ = bench.pass(200)

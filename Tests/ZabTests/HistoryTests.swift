@@ -40,7 +40,7 @@ struct HistoryTests {
 
     // MARK: Members of two histories
 
-    @Test func `neither votes for the other, however their epochs compare`() {
+    @Test func `a voter backs no candidate with another history, regardless of its epoch`() {
         for epoch in [1, 900] as [Int64] {
             let last = zxid(epoch, 4)
             let other = LogSummary(lineage: lineage(epoch, 99), last: last, committed: last)
@@ -67,7 +67,7 @@ struct HistoryTests {
         #expect(bench.ordered.contains(.report(.conflict(conflict))))
     }
 
-    @Test func `a member with another history does not join those that serve`() {
+    @Test func `a member with another history does not join a serving ensemble`() {
         let last = zxid(900, 4)
         let other = LogSummary(lineage: lineage(900, 99), last: last, committed: last)
         var bench = old()
@@ -84,7 +84,7 @@ struct HistoryTests {
         #expect(bench.effects == [])
     }
 
-    @Test func `a learner refuses a leader that lacks what was committed, and touches nothing`() {
+    @Test func `a learner refuses a leader that lacks a commit, and writes nothing`() {
         var bench = old()
         bench.elect(2, with: 2, epoch: 6)
         bench.step(.leaderConnected(LinkID(1)))
@@ -152,7 +152,7 @@ struct HistoryTests {
     }
 
     /// The leader may be lost before a quorum has its history. What was committed before stays so.
-    @Test func `a learner knows what of a snapshot was committed`() {
+    @Test func `a learner reports the leader's commit point after installing its snapshot`() {
         var bench = PeerBench(1)
         bench.elect(3, with: 3, epoch: 5)
         bench.step(.leaderConnected(LinkID(1)))
@@ -172,7 +172,7 @@ struct HistoryTests {
 
     /// One of Apache does not tell its lineage, but what it asks for shows it.
     @Test(arguments: [LeaderMessage.trunc(zxid(5, 3)), .snap(zxid(5, 3))])
-    func `a learner does not give up what was committed for a leader of Apache's`(
+    func `a learner disconnects from an Apache leader that would discard committed transactions`(
         plan: LeaderMessage
     ) {
         var bench = old()
@@ -224,7 +224,7 @@ struct HistoryTests {
         return bench
     }
 
-    @Test func `a leader is not deposed by a voter whose history is another`() {
+    @Test func `a leader is not deposed by a voter with another history`() {
         let last = zxid(5, 7)
         let known = LogSummary(lineage: lineage(5, 55), last: last, committed: last)
         for (summary, heard) in [(known, nil), (nil, vote(2, last, epoch: 5))]

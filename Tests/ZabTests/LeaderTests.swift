@@ -50,7 +50,7 @@ struct LeaderTests {
     }
 
     /// Server 1 has heard a better vote, of a server that cannot be heard here.
-    @Test func `a leader whose voters have turned to another does not wait for initLimit`() {
+    @Test func `a new leader steps down at once if its voters back another candidate`() {
         var bench = elected()
         bench.step(.vote(wish(2), from: ServerID(2)))
         #expect(bench.peer.lastStepDownReason == nil)
@@ -58,7 +58,7 @@ struct LeaderTests {
         #expect(bench.peer.lastStepDownReason == .notWanted)
     }
 
-    @Test func `a voter that has turned back, or is here already, counts`() {
+    @Test func `a new leader stays if a voter backs it again or is already connected`() {
         var bench = elected()
         bench.step(.vote(wish(2), from: ServerID(2)))
         bench.step(.vote(wish(3), from: ServerID(2)))
@@ -69,7 +69,7 @@ struct LeaderTests {
         #expect(bench.peer.lastStepDownReason == nil)
     }
 
-    @Test func `a wish of an earlier election does not end a leadership`() {
+    @Test func `votes from an earlier round do not make a leader step down`() {
         var bench = elected()
         for voter: Int64 in [1, 2] {
             bench.step(.vote(wish(2, round: 0), from: ServerID(voter)))
@@ -77,7 +77,7 @@ struct LeaderTests {
         #expect(bench.peer.lastStepDownReason == nil)
     }
 
-    @Test func `an epoch is found, agreed upon and entered, each step safe before the next`() {
+    @Test func `a leader persists each step of establishing an epoch before the next`() {
         var bench = elected()
         #expect(bench.effects == [.listen])
         #expect(
@@ -125,7 +125,7 @@ struct LeaderTests {
         #expect(bench.meet(1, link: 12).first == .saveEpochs(accepted: 4, current: 2))
     }
 
-    @Test func `a server ahead of the leader is turned away while it could still lead`() {
+    @Test func `a leader that is not yet established disconnects a learner ahead of it`() {
         for ahead in [(zxid(1, 3), 1), (zxid(1, 1), 2)] as [(Zxid, Int32)] {
             var bench = elected()
             _ = bench.meet(1, link: 10)
@@ -145,7 +145,7 @@ struct LeaderTests {
         #expect(effects.contains(.saveEpochs(accepted: 2, current: 2)))
     }
 
-    @Test func `H.45: an epoch that was accepted from another does not count`() {
+    @Test func `H.45: a learner that had already accepted the epoch does not count for it`() {
         var bench = elected()
         _ = bench.meet(1, link: 10)
         bench.step(.epochsSaved)
@@ -153,7 +153,7 @@ struct LeaderTests {
             bench.fromLearner(.ackEpoch(lastZxid: zxid(1, 2), currentEpoch: -1), link: 10) == [])
     }
 
-    @Test func `H.36: an observer does not count, and is brought up to date all the same`() {
+    @Test func `H.36: an observer is synchronized but does not count towards a quorum`() {
         var bench = elected()
         #expect(bench.meet(9, link: 19, isObserver: true) == [])
         _ = bench.meet(1, link: 10)
@@ -167,7 +167,7 @@ struct LeaderTests {
         #expect(effects.contains(.sendToLearner(.upToDate, LinkID(19))))
     }
 
-    @Test func `H.26: who says anything else than what is waited for is turned away`() {
+    @Test func `H.26: a learner that sends an unexpected message is disconnected`() {
         var bench = elected()
         bench.step(.learnerConnected(one))
         #expect(bench.fromLearner(.ack(.zero), link: 10) == [.disconnectLearner(one)])
@@ -176,7 +176,7 @@ struct LeaderTests {
             other.fromLearner(.ping(.zero, touched: []), link: 10) == [.disconnectLearner(one)])
     }
 
-    @Test func `H.43: who has a newer configuration does not follow`() {
+    @Test func `H.43: a learner with a newer configuration is disconnected`() {
         var bench = elected()
         bench.step(.learnerConnected(one))
         let info = LearnerInfo(server: ServerID(1), configurationVersion: Zxid(1))
@@ -203,7 +203,7 @@ struct LeaderTests {
     }
 
     /// Guards H.7 and H.27: nothing falls between the history and what is proposed meanwhile.
-    @Test func `H.7, H.27: a learner that comes late gets what is committed and what is not`() {
+    @Test func `H.7, H.27: a late learner receives committed and outstanding proposals`() {
         var bench = leading()
         let (first, second) = (proposal(zxid(2, 1)), proposal(zxid(2, 2)))
         bench.step(.propose(first))
@@ -243,7 +243,7 @@ struct LeaderTests {
         return bench.fromLearner(.ackEpoch(lastZxid: zxid, currentEpoch: 1), link: link)
     }
 
-    @Test func `forceSnapshotSync sends a snapshot to who lacks anything, and to nobody else`() {
+    @Test func `forceSnapshotSync sends a snapshot only to learners that are behind`() {
         var bench = leading { $0.forceSnapshotSync = true }
         #expect(
             synchronize(&bench, link: 19, from: zxid(1, 1)).first
@@ -253,7 +253,7 @@ struct LeaderTests {
                 == .sendToLearner(.diff(zxid(2, 0)), LinkID(20)))
     }
 
-    @Test func `observers beyond what may be brought up to date at a time come again`() {
+    @Test func `an observer is disconnected while the limit on snapshot syncs is reached`() {
         var bench = leading {
             $0.forceSnapshotSync = true
             $0.maximumSnapSyncs = 1
@@ -274,7 +274,7 @@ struct LeaderTests {
                 == .sendSnapshot(zxid(2, 0), LinkID(22)))
     }
 
-    @Test func `an observer is informed of what is committed, and of nothing else`() {
+    @Test func `an observer receives a transaction only once it is committed`() {
         var bench = leading()
         _ = bench.meet(9, link: 19, isObserver: true)
         _ = bench.fromLearner(.ackEpoch(lastZxid: zxid(1, 2), currentEpoch: 1), link: 19)
@@ -298,7 +298,7 @@ struct LeaderTests {
         #expect(bench.step(.persisted(next.zxid)) == [])
     }
 
-    @Test func `H.31: a sync is answered after the commit of what was proposed before it`() {
+    @Test func `H.31: a sync is answered after earlier proposals are committed`() {
         var bench = leading()
         #expect(bench.step(.answerSync(one)) == [.sendToLearner(.sync, one)])
         let next = proposal(zxid(2, 1))
@@ -312,7 +312,7 @@ struct LeaderTests {
             ])
     }
 
-    @Test func `a sync is answered before the commit of what was proposed after it`() {
+    @Test func `a sync is answered before later proposals are committed`() {
         var bench = leading()
         let first = proposal(zxid(2, 1))
         let second = proposal(zxid(2, 2))
@@ -349,7 +349,7 @@ struct LeaderTests {
     }
 
     @Test(arguments: [1, 2])
-    func `a quorum decides whose tree is wrong`(differing: Int) {
+    func `on a digest mismatch, the leader steps down only if a quorum differs`(differing: Int) {
         var bench = leading()
         _ = bench.meet(2, link: 11)
         _ = bench.fromLearner(.ackEpoch(lastZxid: zxid(1, 2), currentEpoch: 1), link: 11)
@@ -366,7 +366,7 @@ struct LeaderTests {
         #expect(bench.peer.lastStepDownReason == (differing == 1 ? nil : .digestMismatch))
     }
 
-    @Test func `what a learner asks for is handed to the core`() {
+    @Test func `a learner's request goes to the core, and the reply goes to the learner`() {
         var bench = leading()
         let message = LearnerMessage.revalidate(SessionID(5), timeoutMilliseconds: 100)
         #expect(
@@ -377,7 +377,7 @@ struct LeaderTests {
     }
 
     /// Guards ZOOKEEPER-1277.
-    @Test func `H.21: the last number of an epoch is not used`() {
+    @Test func `H.21: a leader steps down instead of using the last zxid of an epoch`() {
         var bench = leading()
         let last = Proposal(zxid: zxid(2, 0xffff_ffff), bytes: ByteBuffer())
         #expect(bench.step(.propose(last)) == [.disconnectLearners, .changed(.looking)])
@@ -394,7 +394,7 @@ struct LeaderTests {
         #expect(lonely.pass(1000) == [.disconnectLearners])
     }
 
-    @Test func `H.59: a learner that is silent or owes an answer is dropped`() {
+    @Test func `H.59: a learner that is silent or does not acknowledge is disconnected`() {
         var bench = leading()
         bench.step(.propose(proposal(zxid(2, 1))))
         bench.step(.persisted(zxid(2, 1)))
@@ -417,7 +417,7 @@ struct LeaderTests {
         #expect(effects.contains(.disconnectLearner(one)))
     }
 
-    @Test func `a learner far behind gets a snapshot, and then what is not committed`() {
+    @Test func `a learner far behind gets a snapshot, then the outstanding proposals`() {
         var bench = leading { $0.historyLimit = 0 }
         let next = proposal(zxid(2, 1))
         bench.step(.propose(next))
@@ -508,7 +508,7 @@ struct LeaderTests {
         #expect(bench.step(.logRead(nil, late)) == [.disconnectLearner(late)])
     }
 
-    @Test func `the log is read for a learner that lags, and what came meanwhile follows`() {
+    @Test func `a learner behind the in-memory history gets a diff from the log`() {
         var bench = leading {
             $0.historyLimit = 0
             $0.readsLog = true

@@ -49,7 +49,7 @@ struct LearnerTests {
         return bench
     }
 
-    @Test func `a learner whose disk stalls before it serves begins with all that is committed`() {
+    @Test func `a learner whose disk stalls during synchronization still applies all commits`() {
         var bench = accepted(isObserver: true)
         _ = bench.fromLeader(.diff(zxid(1, 2)))
         _ = bench.fromLeader(.newLeader(zxid(2, 0), configuration: PeerBench.configuration))
@@ -63,7 +63,7 @@ struct LearnerTests {
         #expect(bench.ordered.contains(.commit(upTo: zxid(2, 1))))
     }
 
-    @Test func `after a message that ends a link the rest of what was read is ignored`() {
+    @Test func `a protocol error discards the remaining messages of the same read`() {
         var bench = serving()
         // The third would be the next one, if the second were not there.
         let proposals = [1, 3, 2].map { proposal(zxid(2, $0)) }
@@ -85,7 +85,7 @@ struct LearnerTests {
         #expect(Set(tried) == bench.voters)
     }
 
-    @Test func `connectToLearnerMasterLimit ends the attempts`() {
+    @Test func `a learner stops reconnecting after connectToLearnerMasterLimit`() {
         var bench = learner { $0.connectToLearnerMasterLimit = 1 }
         bench.step(.leaderLost(link))
         #expect(bench.pass(100) == [.connect(to: ServerID(3), LinkID(2))])
@@ -94,7 +94,8 @@ struct LearnerTests {
     }
 
     /// Guards ZOOKEEPER-4643 and 4646 too: each promise is on disk before it is made.
-    @Test func `H.5, H.6, ZOOKEEPER-3911, ZOOKEEPER-4785: history, then epoch, then the promise`() {
+    @Test
+    func `H.5, H.6, ZOOKEEPER-3911, ZOOKEEPER-4785: history and epoch are saved before ACK`() {
         var bench = learner()
         #expect(bench.effects == [.connect(to: ServerID(3), link)])
         let info = LearnerInfo(server: ServerID(1), configurationVersion: .zero)
@@ -127,7 +128,7 @@ struct LearnerTests {
         #expect(bench.fromLeader(.commit(fourth.zxid)) == [.commit(upTo: fourth.zxid)])
     }
 
-    @Test func `H.45: an epoch that was accepted before is not accepted once more`() {
+    @Test func `H.45: a learner answers an already accepted epoch with currentEpoch -1`() {
         var bench = learner()
         bench.step(.leaderConnected(link))
         #expect(
@@ -135,7 +136,7 @@ struct LearnerTests {
                 == [.sendToLeader(.ackEpoch(lastZxid: zxid(1, 2), currentEpoch: -1), link)])
     }
 
-    @Test func `H.44: a leader of the past is refused`() {
+    @Test func `H.44: a learner refuses a leader with an older epoch`() {
         var bench = learner()
         bench.step(.leaderConnected(link))
         let effects = bench.fromLeader(.leaderInfo(zxid(0, 0), protocolVersion: 0x1_0000))
@@ -143,7 +144,7 @@ struct LearnerTests {
         #expect(bench.peer.lastStepDownReason == .epochPassed(1))
     }
 
-    @Test func `H.26, H.46: nothing is said before the leader lets this server serve`() {
+    @Test func `H.26, H.46: a learner answers no ping and forwards nothing before UPTODATE`() {
         var bench = accepted()
         #expect(bench.fromLeader(.ping(zxid(1, 3))) == [])
         _ = bench.fromLeader(.diff(zxid(1, 2)))
@@ -151,7 +152,7 @@ struct LearnerTests {
         #expect(bench.step(.forward(.ping(.zero, touched: []))) == [])
     }
 
-    @Test func `H.58: a proposal is acknowledged when it is safe`() {
+    @Test func `H.58: a proposal is acknowledged only once it is persisted`() {
         var bench = serving()
         for counter in 1...3 as ClosedRange<Int64> {
             let next = proposal(zxid(2, counter))
@@ -162,7 +163,7 @@ struct LearnerTests {
                 == [.sendToLeader(.ack(zxid(2, 1), count: 2), link)])
     }
 
-    @Test func `H.4, ZOOKEEPER-4882: what others have committed waits for the own log`() {
+    @Test func `H.4, ZOOKEEPER-4882: a follower applies a commit only after logging it`() {
         var bench = serving()
         _ = bench.fromLeader(.proposal(proposal(zxid(2, 1))))
         #expect(bench.fromLeader(.commit(zxid(2, 1))) == [])
@@ -171,7 +172,7 @@ struct LearnerTests {
                 == [.sendToLeader(.ack(zxid(2, 1)), link), .commit(upTo: zxid(2, 1))])
     }
 
-    @Test func `H.28: a hole in what is proposed ends the following`() {
+    @Test func `H.28: a follower leaves its leader after a gap in the proposals`() {
         var bench = serving()
         _ = bench.fromLeader(.proposal(proposal(zxid(2, 1))))
         bench.step(.persisted(zxid(2, 1)))
@@ -181,7 +182,7 @@ struct LearnerTests {
             bench.peer.lastStepDownReason == .unexpected("proposal 0x200000003 after 0x200000001"))
     }
 
-    @Test func `H.27: a commit of something else than the oldest proposal ends the following`() {
+    @Test func `H.27: a follower leaves its leader after an out-of-order commit`() {
         var bench = serving()
         #expect(bench.fromLeader(.commit(zxid(2, 1))) == [])
         _ = bench.fromLeader(.proposal(proposal(zxid(2, 1))))
@@ -191,7 +192,7 @@ struct LearnerTests {
                 == .unexpected("commit of 0x200000002 in place of 0x200000001"))
     }
 
-    @Test func `an observer logs what it is informed of and acknowledges nothing`() {
+    @Test func `an observer logs each INFORM without acknowledging it`() {
         var bench = serving(isObserver: true)
         #expect(bench.peer.role == .observing(ServerID(3)))
         let next = proposal(zxid(2, 1))
@@ -200,7 +201,7 @@ struct LearnerTests {
         #expect(bench.fromLeader(.proposal(proposal(zxid(2, 2)))) == [])
     }
 
-    @Test func `what comes while the log is cut waits for that`() {
+    @Test func `messages that arrive during a truncation wait until it ends`() {
         var bench = accepted()
         #expect(bench.fromLeader(.trunc(zxid(1, 1))) == [.truncate(after: zxid(1, 1))])
         let next = proposal(zxid(1, 2))
@@ -212,7 +213,7 @@ struct LearnerTests {
     }
 
     /// Guards ZOOKEEPER-3642 and 2872.
-    @Test func `H.3, ZOOKEEPER-3642: a snapshot is installed when it has come whole`() {
+    @Test func `H.3, ZOOKEEPER-3642: a snapshot is installed only once it has fully arrived`() {
         var bench = accepted()
         #expect(bench.fromLeader(.snap(zxid(2, 5))) == [])
         #expect(
@@ -259,8 +260,7 @@ struct LearnerTests {
     }
 
     /// Guards ZOOKEEPER-5094: what the disk is at must end before this server votes.
-    @Test func `H.2: a server whose leader is lost votes when its disk has done what it was told`()
-    {
+    @Test func `H.2: a learner that loses its leader votes only after its truncation ends`() {
         var bench = accepted()
         _ = bench.fromLeader(.trunc(zxid(1, 1)))
         bench.step(.leaderLost(link))
@@ -274,7 +274,7 @@ struct LearnerTests {
     }
 
     /// Else two servers with the same log could take each other for strangers, and one with a shorter log would win.
-    @Test func `who has transactions of an epoch tells of it, though it has not entered it`() {
+    @Test func `a vote reports the epoch of the last transaction, even if it was not entered`() {
         var bench = accepted()
         _ = bench.fromLeader(.diff(zxid(2, 1)))
         let first = proposal(zxid(2, 1))
@@ -289,7 +289,7 @@ struct LearnerTests {
         #expect(told == [[1, 2], [1, 2]])
     }
 
-    @Test func `H.3: a snapshot of a leader that is lost meanwhile is not installed`() {
+    @Test func `H.3: a snapshot is not installed if its leader is lost during the transfer`() {
         var bench = accepted()
         _ = bench.fromLeader(.snap(zxid(2, 5)))
         bench.step(.leaderLost(link))
@@ -320,7 +320,7 @@ struct LearnerTests {
     }
 
     /// One of Apache opens its port only some time after it was elected.
-    @Test func `a leader that is there and does not listen yet is tried until initLimit`() {
+    @Test func `a learner retries a reachable leader's closed port until initLimit`() {
         var bench = learner()
         for attempt in 2...10 as ClosedRange<UInt64> {
             #expect(bench.step(.leaderLost(LinkID(attempt - 1))) == [])
@@ -331,7 +331,7 @@ struct LearnerTests {
         #expect(bench.peer.lastStepDownReason == .leaderLost)
     }
 
-    @Test func `a leader that looks for another itself is not waited for`() {
+    @Test func `a learner gives up on a leader that votes for another server`() {
         var bench = learner()
         bench.step(.leaderLost(link))
         let vote = Notification(
@@ -341,7 +341,7 @@ struct LearnerTests {
         #expect(bench.peer.lastStepDownReason == .leaderLost)
     }
 
-    @Test func `a leader that does not listen and cannot be heard is tried some times`() {
+    @Test func `a learner gives up on an unreachable leader after five attempts`() {
         var bench = learner()
         bench.step(.voterLost(ServerID(3)))
         for attempt in 2...5 as ClosedRange<UInt64> {
@@ -352,7 +352,7 @@ struct LearnerTests {
         #expect(bench.peer.lastStepDownReason == .leaderLost)
     }
 
-    @Test func `a silent leader is left`() {
+    @Test func `a follower disconnects from a silent leader`() {
         var bench = serving()
         #expect(bench.pass(499) == [])
         #expect(bench.fromLeader(.ping(zxid(2, 0))) == [.answerPing(zxid(2, 0), link)])

@@ -27,14 +27,14 @@ struct LogSummaryTests {
             (zxid(4, 6), 44, false), (zxid(5, 0), 0, false), (.zero, 0, true),
             (zxid(0, 7), 0, false),
         ] as [(Zxid, UInt64, Bool)])
-    func `a history has what came before the next epoch, by the same leader`(
+    func `a summary holds a zxid only within its epoch's range and with a matching nonce`(
         zxid: Zxid, nonce: UInt64, isHeld: Bool
     ) {
         let summary = LogSummary(lineage: lineage, last: Zxid(4 << 32 | 5), committed: .zero)
         #expect(summary.holds(zxid, nonce: nonce) == isHeld)
     }
 
-    @Test func `what came before the first known epoch is believed, up to its base`() {
+    @Test func `zxids up to the base of the first known epoch are assumed to be held`() {
         let summary = LogSummary(
             lineage: Self.lineage((7, 1, zxid(6, 2))), last: zxid(7, 3), committed: zxid(7, 1))
         #expect(summary.holds(zxid(5, 100), nonce: 9))
@@ -43,13 +43,13 @@ struct LogSummaryTests {
     }
 
     /// A crash in the middle of a synchronization leaves the leader's lineage and a part of its log.
-    @Test func `no history has more than its log`() {
+    @Test func `a summary holds no zxid beyond the end of its log`() {
         let summary = LogSummary(lineage: lineage, last: zxid(1, 4), committed: zxid(1, 4))
         #expect(!summary.holds(zxid(1, 5), nonce: 11))
         #expect(!summary.holds(zxid(3, 0), nonce: 33))
     }
 
-    @Test func `one that lags is of the same history, one that began anew is not`() {
+    @Test func `a lagging member does not conflict, but a separately founded one does`() {
         let own = LogSummary(lineage: lineage, last: zxid(4, 5), committed: zxid(4, 3))
         let behind = LogSummary(
             lineage: Self.lineage((1, 11, .zero)), last: zxid(1, 2), committed: zxid(1, 2))
@@ -63,7 +63,7 @@ struct LogSummaryTests {
     }
 
     /// Both have an epoch 4 of which one does not know who led it.
-    @Test func `two that parted long ago stay apart, whatever they have since`() {
+    @Test func `histories that diverged early stay distinct despite a shared later epoch`() {
         let own = LogSummary(lineage: lineage, last: zxid(4, 5), committed: zxid(4, 3))
         let other = LogSummary(
             lineage: Self.lineage((1, 99, .zero), (4, 0, zxid(1, 9))), last: zxid(4, 2),
@@ -87,7 +87,7 @@ struct LogSummaryTests {
     }
 
     /// A release that ignores the file `history` has left it behind.
-    @Test func `a stale history id keeps nobody out whose lineage agrees`() {
+    @Test func `a stale history id is ignored if the lineages agree`() {
         let member = LogSummary(lineage: lineage, last: zxid(4, 5), committed: zxid(4, 5))
         var stale = member
         stale.history = HistoryID(value: 99, epoch: 1)
@@ -96,7 +96,7 @@ struct LogSummaryTests {
 
     /// The directory of a standalone server, or of Apache's, tells only where its log ends.
     @Test
-    func `a log that is all that is known does not go with an ensemble that began without it`() {
+    func `a log without a lineage conflicts with an ensemble founded without that log`() {
         let ensemble = LogSummary(
             lineage: Self.lineage((3_000_000, 5, .zero)), last: zxid(3_000_000, 8),
             committed: zxid(3_000_000, 8))
@@ -111,7 +111,7 @@ struct LogSummaryTests {
 
     /// A server that served in epoch 7 before anything was written there, and a leader that knows no
     /// more than its log.
-    @Test func `an epoch without transactions sets nobody apart`() {
+    @Test func `an epoch without transactions causes no conflict`() {
         let served = LogSummary(
             lineage: Self.lineage((7, 1, zxid(5, 9))), last: zxid(5, 9), committed: zxid(7, 0))
         let leader = LogSummary(
@@ -126,7 +126,7 @@ struct LogSummaryTests {
     }
 
     /// Epoch 3 began after 1:3, and its leader was lost before anybody else had 3:4.
-    @Test func `what was not committed of an epoch keeps nobody out`() {
+    @Test func `a leader covers a member even if it lacks the member's uncommitted entries`() {
         let late = LogSummary(logEndingWith: zxid(3, 4), in: 3)
         for lineage in [
             Self.lineage((4, 0, zxid(1, 3))),
@@ -164,7 +164,7 @@ struct LogSummaryTests {
     }
 
     @Test(arguments: [LogSummary.complete(), .complete(id: nil), .empty, .damaged])
-    func `a summary is read as it was written`(summary: LogSummary) throws {
+    func `a summary is unchanged by encoding and decoding`(summary: LogSummary) throws {
         var bytes = ByteBuffer()
         LearnerInfo(server: ServerID(1), configurationVersion: .zero, summary: summary).write(
             to: &bytes)
@@ -172,7 +172,7 @@ struct LogSummaryTests {
         #expect(try LearnerInfo(from: &reader).summary == summary)
     }
 
-    @Test func `the first epoch is never forgotten`() {
+    @Test func `a lineage at its size limit keeps its first epoch`() {
         var lineage = Self.lineage((3_000_000, 5, .zero))
         for epoch in 1...80 as ClosedRange<Int64> {
             lineage.append(

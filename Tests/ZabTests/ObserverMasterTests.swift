@@ -49,7 +49,7 @@ struct ObserverMasterTests {
     private let newLeader = LeaderMessage.newLeader(
         zxid(2, 0), configuration: PeerBench.configuration)
 
-    @Test func `an observer gets what it lacks, and then what is applied`() {
+    @Test func `an observer master sends the missing transactions, then each new commit`() {
         var bench = following()
         _ = commit(zxid(2, 1), &bench)
         let missing = proposal(zxid(2, 1))
@@ -70,7 +70,7 @@ struct ObserverMasterTests {
         #expect(bench.fromLeader(.commit(zxid(2, 3))).first == inform(zxid(2, 3)))
     }
 
-    @Test func `an observer that has heard more elsewhere keeps it, and waits`() {
+    @Test func `an observer ahead of its master waits for the master to catch up`() {
         var bench = following()
         #expect(meet(zxid(2, 2), &bench) == [])
         _ = commit(zxid(2, 1), &bench)
@@ -82,14 +82,14 @@ struct ObserverMasterTests {
             ])
     }
 
-    @Test func `only observers are served, and only while the leader is there`() {
+    @Test func `a master serves only observers, and drops them when it loses its leader`() {
         var bench = following()
         #expect(bench.meet(2, link: 21) == [.disconnectLearner(LinkID(21))])
         _ = meet(zxid(1, 2), &bench)
         #expect(bench.step(.leaderLost(leader)).contains(.disconnectLearners))
     }
 
-    @Test func `what an observer asks for is for the core, and pings keep it there`() {
+    @Test func `a master passes an observer's requests to the core, and pings the observer`() {
         var bench = following()
         _ = meet(zxid(1, 2), &bench)
         _ = bench.fromLearner(.ack(zxid(2, 0)), link: 20)

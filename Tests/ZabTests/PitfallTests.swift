@@ -44,7 +44,7 @@ struct PitfallTests {
 
     /// ZOOKEEPER-4925: every transaction that is applied can be given to a learner, whatever way it
     /// came.
-    @Test func `H.10: what came as history and what came live are one history without a hole`() {
+    @Test func `H.10: synchronized and broadcast proposals form one history without a gap`() {
         var bench = PeerBench(1)
         bench.elect(3, with: 3, epoch: 1)
         let link = LinkID(1)
@@ -87,7 +87,7 @@ struct PitfallTests {
         #expect(given == Array(all[1...]))
     }
 
-    @Test func `H.49: a learner without a database does not count for the epoch, and gets all`() {
+    @Test func `H.49: a learner without a database does not count, and gets a snapshot`() {
         var bench = PeerBench(3)
         bench.elect(3, with: 1, epoch: 0)
         _ = bench.meet(1, link: 10)
@@ -100,7 +100,7 @@ struct PitfallTests {
     }
 
     /// A joiner, or one that was removed.
-    @Test func `H.60: a follower that is no voter is served and does not count`() {
+    @Test func `H.60: a non-voting follower is served but does not count towards a quorum`() {
         var bench = leading()
         _ = bench.meet(9, link: 19)
         _ = bench.fromLearner(.ackEpoch(lastZxid: zxid(1, 2), currentEpoch: 1), link: 19)
@@ -124,7 +124,7 @@ struct PitfallTests {
     }
 
     /// Apache's servers do so after each reconfiguration.
-    @Test func `H.61: who leads or follows does not mind that election connections break`() {
+    @Test func `H.61: broken election connections do not affect a leader or follower`() {
         var leader = leading()
         var follower = following()
         for server in 1...3 as ClosedRange<Int64> {

@@ -48,7 +48,7 @@ struct QuorumPeerTests {
     }
 
     /// Every way three or four servers can stand, against counting by hand.
-    @Test func `what a majority has reached is what more than half are at or beyond`() {
+    @Test func `the quorum's zxid is the highest that a majority has acknowledged`() {
         for size in 1...4 {
             let servers = (1...size).map { ServerID(Int64($0)) }
             let verifier = QuorumVerifier(majorityOf: servers)
@@ -65,7 +65,7 @@ struct QuorumPeerTests {
         }
     }
 
-    @Test func `a server that is no voter does not count`() {
+    @Test func `a non-voter does not count towards a quorum`() {
         let verifier = QuorumVerifier(majorityOf: [me])
         let stranger = LearnerProgress(server: ServerID(9), acknowledged: Zxid(5))
         let own = LearnerProgress(server: me, acknowledged: Zxid(2))

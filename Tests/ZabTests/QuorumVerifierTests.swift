@@ -13,7 +13,7 @@ struct QuorumVerifierTests {
     }
 
     /// Three groups of three, as in ZooKeeper's documentation.
-    @Test func `groups decide when more than half of them are won by more than half`() {
+    @Test func `a hierarchical quorum needs a majority within a majority of the groups`() {
         let groups = stride(from: Int64(0), to: 9, by: 3).map { first in
             QuorumVerifier.Group((first..<first + 3).map { .init(ServerID($0)) })
         }
@@ -26,7 +26,7 @@ struct QuorumVerifierTests {
         }
     }
 
-    @Test func `a group that weighs nothing is no group`() {
+    @Test func `a group with zero weight is ignored`() {
         let verifier = QuorumVerifier(groups: [
             .init([.init(ServerID(1)), .init(ServerID(2)), .init(ServerID(3))]),
             .init([.init(ServerID(4), weight: 0)]),
@@ -53,7 +53,7 @@ struct QuorumVerifierTests {
         }
     }
 
-    @Test func `a joint quorum is one of both`() {
+    @Test func `a joint quorum needs a quorum of both configurations`() {
         let old = QuorumVerifier(majorityOf: ids([0, 1, 2]))
         let new = QuorumVerifier(majorityOf: ids([2, 3, 4]))
         let joint = QuorumVerifier(current: old, next: new)

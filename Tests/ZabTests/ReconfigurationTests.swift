@@ -47,7 +47,7 @@ struct ReconfigurationTests {
         #expect(bench.peer.membership.proposed == nil)
     }
 
-    @Test func `a new configuration is decided by the old and the new voters`() {
+    @Test func `a reconfiguration commits only with quorums of the old and the new voters`() {
         var bench = leading()
         let change = change(zxid(1, 1), to: [1, 3, 4])
         bench.step(.propose(change))
@@ -63,7 +63,7 @@ struct ReconfigurationTests {
         #expect(bench.peer.membership.committed.voters == [1, 3, 4].map { ServerID($0) })
     }
 
-    @Test func `what comes behind it needs both until it is decided, and then the new one alone`() {
+    @Test func `a proposal after a pending reconfiguration also waits for the new quorum`() {
         var bench = leading()
         let change = change(zxid(1, 1), to: [1, 3, 4])
         bench.step(.propose(change))
@@ -75,7 +75,7 @@ struct ReconfigurationTests {
         #expect(effects.contains(.commit(upTo: zxid(1, 2))))
     }
 
-    @Test func `a leader that is removed names the one that has acknowledged most`() {
+    @Test func `a removed leader names the most up-to-date voter as its successor`() {
         var bench = leading()
         let change = change(zxid(1, 1), to: [1, 2, 4])
         bench.step(.propose(change))
@@ -109,7 +109,7 @@ struct ReconfigurationTests {
         return bench
     }
 
-    @Test func `a follower that may lead now does so without an election`() {
+    @Test func `a follower named as successor starts to lead without an election`() {
         var bench = following()
         let change = change(zxid(1, 1), to: [1, 2, 4])
         _ = bench.fromLeader(.proposal(change.zxid, change.bytes))
@@ -121,7 +121,7 @@ struct ReconfigurationTests {
         #expect(bench.peer.lastStepDownReason == .reconfigured(leader: ServerID(1)))
     }
 
-    @Test func `a follower that stays with its leader notices nothing`() {
+    @Test func `a follower keeps following through a reconfiguration that keeps its leader`() {
         var bench = following()
         let change = change(zxid(1, 1), to: [1, 2, 3, 4])
         _ = bench.fromLeader(.proposal(change.zxid, change.bytes))
@@ -131,7 +131,7 @@ struct ReconfigurationTests {
         #expect(bench.peer.membership.committed.voters == Self.four)
     }
 
-    @Test func `a follower that becomes an observer introduces itself anew`() {
+    @Test func `a demoted follower reconnects as an observer`() {
         var bench = following()
         let change = change(zxid(1, 1), to: [2, 3], observers: [1])
         _ = bench.fromLeader(.proposal(change.zxid, change.bytes))
@@ -145,7 +145,7 @@ struct ReconfigurationTests {
             })
     }
 
-    @Test func `who looks takes over what others have decided, and looks anew`() {
+    @Test func `a looking server adopts a newer committed configuration from a vote`() {
         var bench = PeerBench(4, isObserver: true) { $0.mayReconfigure = true }
         bench.step(.started)
         let decided = EnsembleConfiguration(voters: Self.four, version: zxid(3, 7))
@@ -160,7 +160,7 @@ struct ReconfigurationTests {
 
 /// Joint quorums, against counting by hand: every change of up to five servers.
 struct JointQuorumTests {
-    @Test func `both configurations have to agree`() {
+    @Test func `for any two voter sets, a joint quorum needs a majority of each`() {
         for old in 1..<32 {
             for new in 1..<32 {
                 let (before, after) = (servers(old), servers(new))

@@ -63,7 +63,7 @@ struct RecoveryRuleTests {
         #expect(bench.savedEpochs?.accepted == 6 && bench.invited == [2])
     }
 
-    @Test func `a recovering voter of an earlier release does not count either`() {
+    @Test func `a recovering voter of an earlier release does not count towards a quorum`() {
         var blank = LogSummary.empty
         blank.status = nil
         var bench = PeerBench(3, with: .complete())
@@ -89,7 +89,7 @@ struct RecoveryRuleTests {
     }
 
     /// The epoch was chosen while server 1 counted as complete, so it is not from the clock, and may have had a leader.
-    @Test func `the basis cannot get weaker while a leader invites`() {
+    @Test func `a leader does not enter its epoch if a voter it relied on returns empty`() {
         var bench = PeerBench(4, of: 4, with: .complete())
         bench.win(as: 4, with: [1: .complete(), 2: .empty, 3: .empty])
         for (server, summary) in [(1, LogSummary.complete()), (2, .empty), (3, .empty)]
@@ -167,7 +167,7 @@ struct RecoveryRuleTests {
         #expect(bench.savedSummary != nil)
     }
 
-    @Test func `a learner answers that ping while its disk is busy`() {
+    @Test func `a learner answers a confirmation ping while its disk is busy`() {
         var bench = PeerBench(1, with: .complete())
         bench.hear(3, .complete())
         _ = bench.pass(200)
@@ -243,7 +243,7 @@ struct RecoveryRuleTests {
     // MARK: Rule 7: damage blocks a lossy election
 
     /// The files of server 1 may hold what it acknowledged with server 2.
-    @Test func `with a recovering quorum, damage takes an operator`() {
+    @Test func `no leader is established if a quorum is recovering and one voter is damaged`() {
         var voter = PeerBench(2, with: .empty)
         voter.hear(1, .damaged)
         voter.hear(3, .complete())

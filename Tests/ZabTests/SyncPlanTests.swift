@@ -24,12 +24,12 @@ struct SyncPlanTests {
 
     private func rest(_ count: Int) -> [Proposal] { window.suffix(count).map(proposal) }
 
-    @Test func `a learner that has all gets nothing`() {
+    @Test func `an up-to-date learner gets an empty diff`() {
         let plan = SyncPlan.plan(learner: zxid(2, 2), leader: leader())
         #expect(plan == .diff(zxid(2, 2), []))
     }
 
-    @Test func `a learner within the window gets what it lacks`() {
+    @Test func `a learner within the window gets a diff of its missing transactions`() {
         for (index, known) in ([zxid(1, 2)] + window.dropLast()).enumerated() {
             let plan = SyncPlan.plan(learner: known, leader: leader())
             #expect(plan == .diff(zxid(2, 2), rest(4 - index)))
@@ -42,7 +42,7 @@ struct SyncPlanTests {
         #expect(SyncPlan.plan(learner: .none, leader: leader()) == .snapshot)
     }
 
-    @Test func `a learner ahead in the same epoch drops what it has too much`() {
+    @Test func `a learner that is ahead in the same epoch is truncated`() {
         let plan = SyncPlan.plan(learner: zxid(2, 5), leader: leader())
         #expect(plan == .truncate(after: zxid(2, 2), []))
     }
@@ -52,14 +52,14 @@ struct SyncPlanTests {
         #expect(SyncPlan.plan(learner: zxid(1, 9), leader: leader()) == .snapshot)
     }
 
-    @Test func `a learner with a tail of the epoch before drops it while nothing followed`() {
+    @Test func `a learner's tail from the previous epoch is truncated if the new one is empty`() {
         let new = leader(last: zxid(3, 0))
         #expect(
             SyncPlan.plan(learner: zxid(2, 4), leader: new) == .truncate(after: zxid(2, 2), []))
     }
 
     /// A snapshot is only as good as a truncation when the learner's whole log is older.
-    @Test func `a snapshot is preferred where it is newer than all the learner has`() {
+    @Test func `prefersSnapshots replaces a truncation only if the snapshot is newer`() {
         let new = leader(last: zxid(3, 0), prefersSnapshots: true)
         #expect(SyncPlan.plan(learner: zxid(2, 4), leader: new) == .snapshot)
         let old = leader(prefersSnapshots: true)
@@ -67,7 +67,7 @@ struct SyncPlanTests {
             SyncPlan.plan(learner: zxid(2, 4), leader: old) == .truncate(after: zxid(2, 2), []))
     }
 
-    @Test func `H.48: the beginning of an epoch is no transaction to be missed or dropped`() {
+    @Test func `H.48: the zxid that starts an epoch is not treated as a transaction`() {
         #expect(
             SyncPlan.plan(learner: zxid(2, 0), leader: leader()) == .diff(zxid(2, 2), rest(2)))
         let new = leader(last: zxid(3, 0))
@@ -75,7 +75,7 @@ struct SyncPlanTests {
         #expect(SyncPlan.plan(learner: zxid(2, 2), leader: new) == .diff(zxid(2, 2), []))
     }
 
-    @Test func `what is not committed yet is no part of the plan`() {
+    @Test func `a plan excludes uncommitted proposals`() {
         let plan = SyncPlan.plan(learner: zxid(1, 4), leader: leader(last: zxid(2, 1)))
         #expect(plan == .diff(zxid(2, 1), [proposal(zxid(2, 1))]))
         #expect(
@@ -83,7 +83,7 @@ struct SyncPlanTests {
                 == .truncate(after: zxid(2, 1), []))
     }
 
-    @Test func `an empty window knows where it stands`() {
+    @Test func `an empty window gives a diff at its base, and a snapshot before it`() {
         let empty = SyncPlan.Leader(
             last: zxid(2, 0), history: ProposalHistory(base: zxid(1, 2), limit: 10))
         #expect(SyncPlan.plan(learner: zxid(1, 2), leader: empty) == .diff(zxid(1, 2), []))
@@ -187,7 +187,7 @@ struct ProposalHistoryTests {
         history.proposals(after: history.base, upTo: history.last).map(\.zxid.rawValue)
     }
 
-    @Test func `only what is committed is forgotten, the oldest first`() {
+    @Test func `trimming drops only committed proposals, oldest first`() {
         var history = ProposalHistory(base: .zero, limit: 2)
         for zxid in 1...5 { history.append(proposal(Int64(zxid))) }
         history.trim(committed: Zxid(1))
@@ -210,7 +210,7 @@ struct ProposalHistoryTests {
         #expect(zxids(history) == [4])
     }
 
-    @Test func `what is truncated is forgotten, and where it stands is known`() {
+    @Test func `truncating drops later proposals, and lowers the base if necessary`() {
         var history = ProposalHistory(base: Zxid(2), limit: 9)
         for zxid in 3...5 { history.append(proposal(Int64(zxid))) }
         history.truncate(after: Zxid(4))

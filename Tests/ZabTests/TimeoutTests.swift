@@ -14,7 +14,7 @@ struct TimeoutTests {
     }
 
     @Test(arguments: [50, 500, 2000, 3000] as [Int64], [100, 1500, 5000, 60_000] as [Int64])
-    func `the inequalities of the manual hold`(tick: Int64, leaderTimeout: Int64) {
+    func `derived timeouts satisfy the documented inequalities`(tick: Int64, leaderTimeout: Int64) {
         let settings = settings(tick: tick, leaderTimeout: leaderTimeout)
         let limit = settings.silenceLimit
         #expect(6 * settings.pingInterval <= limit && limit <= settings.syncTime)

@@ -19,7 +19,7 @@ import Testing
 /// What differs in a single recording, its row in the table says and why.
 struct RecordedConversationTests {
     @Test(arguments: RecordedRole.all)
-    func `our machine says what the server of the recording said`(role: RecordedRole) throws {
+    func `a peer sends the same packets as the recorded Apache server`(role: RecordedRole) throws {
         let recording = try Recording(role.recording)
         var understudy = Understudy(role.settings(recording), role.recovered(recording))
         role.prepare(&understudy, recording)
