@@ -137,27 +137,4 @@ struct AbandonmentTests {
             #expect(isDone)
         }
     }
-
-    /// Ctrl-C has to end a program whose servers are gone.
-    @Test func `who is cancelled does not wait for ever for a server`() async throws {
-        try await TestingServer.withServer { server in
-            let isHeld = Kept(false)
-            let task = Task {
-                var configuration = ClientConfiguration()
-                configuration.sessionTimeout = .milliseconds(500)
-                try await ZooKeeper.withSession(
-                    server.connectString, configuration: configuration
-                ) { zk in
-                    try await Lock(zk, at: "/lock").withLock { _ in
-                        isHeld.withLock { $0 = true }
-                        try await untilCancelled()
-                    }
-                }
-            }
-            try await eventually("it holds") { isHeld.value }
-            await server.stop()
-            task.cancel()
-            await #expect(throws: (any Error).self) { try await task.value }
-        }
-    }
 }

@@ -32,6 +32,9 @@ final class Cable: ChannelOutboundHandler, @unchecked Sendable {
         return promise.futureResult
     }
 
+    /// Closes the connection, which the client notices at once.
+    func cut() { loop.add { self.handle(.closed) } }
+
     private func handle(_ event: SimulatedEnsemble.Connection.Event) {
         switch event {
         case .opened:

@@ -18,9 +18,13 @@ struct Recipe: Sendable {
     var hasTightLimits = false
     /// How many persistent nodes may stay.
     var nodesLeft = 0
+    /// Nil to let the seed decide.
+    var memberCount: Int?
     let body: @Sendable (Trial) async throws -> Void
 
     static let all = locks + timing + ownership + followers + coordination + stores + manual
+    /// Scripted tests whose verdict depends on time. Each opens its own sessions, and injects its own faults.
+    static let scenarios = expiry + waits + [LockContention.scenario]
 
     /// Nil if the recipe reports that it cannot know the outcome.
     static func unlessUnknown<Result>(_ request: () async throws -> Result) async throws -> Result?

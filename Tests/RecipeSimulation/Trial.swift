@@ -26,6 +26,8 @@ final class Trial: @unchecked Sendable {
     private(set) var sessions: [Int: ZooKeeper] = [:]
     /// Members whose session or node an operator has taken away, and who cannot know yet.
     var deceived: Set<Int> = []
+    /// Members whose attempts to connect are refused.
+    var cutOffMembers: Set<Int> = []
     var faultsLeft = 0
     var repliesToLose = 0
 
@@ -34,7 +36,7 @@ final class Trial: @unchecked Sendable {
         self.bug = bug
         self.isTraced = isTraced
         world = World(seed: seed)
-        memberCount = 2 + world.timeline.random.below(4)
+        memberCount = recipe.memberCount ?? 2 + world.timeline.random.below(4)
         ensemble = SimulatedEnsemble(world.timeline, clientHosts: memberCount + 1)
     }
 
@@ -177,7 +179,7 @@ final class Trial: @unchecked Sendable {
             Self.servers, configuration: configuration(of: memberCount), body)
     }
 
-    private func configuration(of number: Int) -> ClientConfiguration {
+    func configuration(of number: Int) -> ClientConfiguration {
         let isMember = number < memberCount
         let loop = SimulatedLoop(world)
         var configuration = ClientConfiguration()
@@ -204,6 +206,7 @@ final class Trial: @unchecked Sendable {
         cable.losesEvents = bug == .losesEvents
         cable.losesReply = { [weak self] code in self?.losesReply(to: code, of: number) ?? false }
         cables[number] = cable
+        if cutOffMembers.contains(number) { cable.cut() }
         return cable
     }
 

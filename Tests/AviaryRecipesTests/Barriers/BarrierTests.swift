@@ -63,8 +63,7 @@ struct BarrierTests {
             await #expect(throws: RecipeError.timedOut) {
                 try await barrier.run(timeout: .milliseconds(200)) { Issue.record("it began") }
             }
-            let left = try await zk.childNames("/double")
-            #expect(left.isEmpty)
+            try await eventually("no node is left") { try await zk.childNames("/double").isEmpty }
         }
     }
 

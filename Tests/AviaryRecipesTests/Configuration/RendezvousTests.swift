@@ -60,19 +60,4 @@ struct RendezvousTests {
             #expect(addresses.last == "b")
         }
     }
-
-    @Test func `when it is closed before it is filled, who waits is told`() async throws {
-        try await withSessions { _, one, other in
-            let rendezvous = Rendezvous(one, at: "/job")
-            try await rendezvous.open()
-            try await withTask {
-                try await Rendezvous(other, at: "/job").meet()
-            } _: { meeting in
-                // The worker has to have seen it open.
-                try await Task.sleep(for: .milliseconds(300))
-                try await rendezvous.close()
-                await #expect(throws: RecipeError.gone("/job")) { try await meeting.value }
-            }
-        }
-    }
 }

@@ -43,6 +43,12 @@ import Testing
         }
     }
 
+    /// The scenarios of `Tests/RecipeSimulation/Scenarios`. A failure names the scenario and its seed.
+    @Test func `timeouts, grace periods and TTLs hold in simulated time`() async throws {
+        let (text, isWell) = try await simulate("--scenarios", "--count", "5")
+        #expect(isWell, "\(text)")
+    }
+
     /// In this seed a reader reconnects in each of four read rounds, and the last one sees half a multi.
     @Test func `reconnects do not make a cache show half a transaction`() async throws {
         let (text, isWell) = try await simulate("group", "--seed", "506", "--count", "1")

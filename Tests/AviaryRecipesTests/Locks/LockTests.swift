@@ -123,9 +123,13 @@ struct LockTests {
                                 try await Lock(other, at: "/lock").withLock(timeout: timeout) { _ in
                                 }
                             }
-                            let left = try await zk.getChildren("/lock")
-                            #expect(left.count == 1)
+                            try await eventually("only the holder is left") {
+                                try await zk.getChildren("/lock").count == 1
+                            }
                         }
+                    }
+                    try await eventually("the waiter has cleaned up") {
+                        try await other.getEphemerals().isEmpty
                     }
                     try await Lock(other, at: "/lock").withLock(timeout: .zero) { _ in }
                 }

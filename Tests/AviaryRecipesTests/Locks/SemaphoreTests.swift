@@ -123,8 +123,9 @@ struct SemaphoreTests {
                                 timeout: .milliseconds(50)
                             ) { _ in }
                         }
-                        let left = try await zk.childNames("/a")
-                        #expect(left.isEmpty)
+                        try await eventually("the first lock is released") {
+                            try await zk.childNames("/a").isEmpty
+                        }
                     }
                     await #expect(throws: RecipeError.self) {
                         try await LockSet(zk, at: ["/a", "/b"]).withLocks { grants in

@@ -124,20 +124,4 @@ struct DistributedQueueTests {
             #expect(left.0.isEmpty && left.1.isEmpty)
         }
     }
-
-    @Test func `who stops waiting takes nothing`() async throws {
-        try await withSession { _, zk in
-            let queue = DistributedQueue(zk, at: "/q")
-            try await withTask {
-                try await queue.take()
-            } _: { waiting in
-                try await Task.sleep(for: .milliseconds(100))
-                waiting.cancel()
-                await #expect(throws: (any Error).self) { try await waiting.value }
-                try await queue.put("a")
-                let items = try await queue.items()
-                #expect(items == ["a"])
-            }
-        }
-    }
 }

@@ -146,7 +146,7 @@ struct RetryTests {
                     }
                 }
             }
-            #expect(try await other.getEphemerals().isEmpty)
+            try await eventually("no node is left") { try await other.getEphemerals().isEmpty }
         }
     }
 

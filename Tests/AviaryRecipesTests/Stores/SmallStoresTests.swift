@@ -55,31 +55,6 @@ struct SmallStoresTests {
         }
     }
 
-    @Test func `a guard ends what runs when the connection is gone for too long`() async throws {
-        try await withSession { server, zk in
-            let guarded = SessionGuard(zk, grace: .milliseconds(300))
-            #expect(try await guarded.run { 7 } == 7)
-            try await withTask {
-                try await guarded.run { try await untilCancelled() }
-            } _: { task in
-                try await server.reconnect(zk)
-                try await server.withSessionCutOff(zk.sessionID) {
-                    _ = await #expect(throws: SessionGuard.Loss.graceOver) { try await task.value }
-                }
-            }
-            try await zk.waitUntilConnected()
-            try await withTask {
-                try await guarded.run {
-                    // Hears by itself that the session has expired, perhaps before the guard does.
-                    for try await _ in ConfigurationNode(zk, at: "/a", codec: .text).updates {}
-                }
-            } _: { task in
-                try await server.expireSession(zk.sessionID)
-                await #expect(throws: SessionGuard.Loss.self) { try await task.value }
-            }
-        }
-    }
-
     @Test func `a guard ends what runs when the session is another one`() async throws {
         let settings = ["readonlymode.enabled": "true"]
         try await TestingEnsemble.withEnsemble(settings: settings) { ensemble in
@@ -101,26 +76,6 @@ struct SmallStoresTests {
                     await #expect(throws: SessionGuard.Loss.self) { try await task.value }
                 }
             }
-        }
-    }
-
-    @Test func `state is found by each of its groups until it expires`() async throws {
-        try await withSession { _, zk in
-            let flows = ExpiringState(zk, at: "/flows", ttl: .seconds(3))
-            try await flows.put("b", [2], in: ["port-2"])
-            let start = ContinuousClock.now
-            try await flows.put("a", [1], in: ["port-1", "port-2"])
-            let found = try await flows.values(in: "port-1")
-            // On a busy machine it may have expired already.
-            #expect(found == ["a": [1]] || .now - start > .seconds(3))
-            while try await !flows.values(in: "port-1").isEmpty {
-                try await Task.sleep(for: .milliseconds(100))
-                try await flows.put("a", [3], in: ["port-2"])
-            }
-            try await flows.put("a", [3], in: ["port-2"])
-            #expect(try await flows.values(in: "port-2") == ["a": [3]])
-            try await flows.remove("a", from: ["port-2"])
-            #expect(try await flows.values(in: "port-2").isEmpty)
         }
     }
 }
