@@ -11,7 +11,7 @@ struct AccessTests {
         defaultACL: [ACL], _ body: (_ owner: ZooKeeper, _ stranger: ZooKeeper) async throws -> Void
     ) async throws {
         try await withSession { server, stranger in
-            var configuration = ClientConfiguration()
+            var configuration = ClientConfiguration.longSession
             configuration.credentials = [.digest(user: "app", password: "secret")]
             configuration.defaultACL = defaultACL
             try await ZooKeeper.withSession(server.connectString, configuration: configuration) {

@@ -54,7 +54,9 @@ struct NameTests {
 
     @Test func `a missing chroot is an error at once`() async throws {
         try await TestingServer.withServer { server in
-            try await ZooKeeper.withSession(server.connectString + "/missing") { zk in
+            try await ZooKeeper.withSession(
+                server.connectString + "/missing", configuration: .longSession
+            ) { zk in
                 let writes: [() async throws -> Void] = [
                     { try await SharedCounter(zk, at: "/a").add(1) },
                     { _ = try await PeriodicGate(zk, at: "/a", every: .seconds(1)).pass() },

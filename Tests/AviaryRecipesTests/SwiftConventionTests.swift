@@ -54,7 +54,9 @@ struct SwiftConventionTests {
         try await TestingServer.withServer { server in
             let sessions = Kept<Set<SessionID>>([])
             await #expect(throws: Done.self) {
-                try await ZooKeeper.withSessionRenewal(server.connectString) { zk in
+                try await ZooKeeper.withSessionRenewal(
+                    server.connectString, configuration: .longSession
+                ) { zk in
                     try await zk.waitUntilConnected()
                     sessions.withLock { _ = $0.insert(zk.sessionID) }
                     if sessions.value.count == 3 { throw Done() }

@@ -42,8 +42,8 @@ struct BarrierTests {
                             try await barrier.run {
                                 tally.begun.add(1, ordering: .relaxed)
                                 // All are in before the first is done.
-                                while tally.begun.load(ordering: .relaxed) < 3 * round {
-                                    await Task.yield()
+                                try await eventually("all have entered") {
+                                    tally.begun.load(ordering: .relaxed) >= 3 * round
                                 }
                                 tally.done.add(1, ordering: .relaxed)
                             }
@@ -51,7 +51,8 @@ struct BarrierTests {
                         }
                     }
                 }
-                try await group.waitForAll()
+                // Unlike `waitForAll`, this cancels the other members when one fails.
+                for try await _ in group {}
             }
             #expect(try await one.childNames("/double").isEmpty)
         }
@@ -105,20 +106,26 @@ struct BarrierTests {
 
     @Test func `when a member is lost inside, the others leave without it`() async throws {
         try await withSessions { server, one, other in
-            let (isIn, enter) = AsyncStream<Void>.makeStream()
-            try await withTask {
-                defer { enter.finish() }
-                try await DoubleBarrier(other, at: "/double", count: 2).run {
-                    enter.finish()
-                    try await untilCancelled()
+            let isInside = Kept(false)
+            // If either member fails, the group cancels the other, which would wait for it forever.
+            try await withThrowingDiscardingTaskGroup { group in
+                group.addTask {
+                    do {
+                        try await DoubleBarrier(other, at: "/double", count: 2).run {
+                            isInside.withLock { $0 = true }
+                            try await untilCancelled()
+                        }
+                        Issue.record("the expiry is not reported")
+                    } catch let error as ClientError where isInside.value {
+                        #expect(error.code == .sessionExpired)
+                    }
                 }
-            } _: { lost in
-                try await DoubleBarrier(one, at: "/double", count: 2).run {
-                    for await _ in isIn {}
-                    try await server.expireSession(other.sessionID)
+                group.addTask {
+                    try await DoubleBarrier(one, at: "/double", count: 2).run {
+                        try await eventually("both have entered") { isInside.value }
+                        try await server.expireSession(other.sessionID)
+                    }
                 }
-                let error = await #expect(throws: ClientError.self) { try await lost.value }
-                #expect(error?.code == .sessionExpired)
             }
         }
     }

@@ -1,6 +1,7 @@
 import AviaryClient
 import AviaryRecipes
 import AviaryTesting
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5)))
@@ -42,10 +43,9 @@ struct RendezvousTests {
     @Test func `workers hear of another address, and of the end`() async throws {
         try await withSessions { _, one, other in
             let worker = Rendezvous(other, at: "/job")
-            async let seen = {
-                var seen: [String] = []
-                for try await address in worker.updates { seen.append(address) }
-                return seen
+            let seen = Kept<[String]>([])
+            async let following: Void = {
+                for try await address in worker.updates { seen.withLock { $0.append(address) } }
             }()
             let client = Rendezvous(one, at: "/job")
             try await client.whileOpen {
@@ -53,11 +53,12 @@ struct RendezvousTests {
                     async let met: Void = worker.updates.waitFor("it arrives") { $0 == address }
                     try await client.fill(address)
                     try await met
+                    try await eventually("the worker has it") { seen.value.last == address }
                 }
             }
             try await worker.untilClosed()
-            let addresses = try await seen
-            #expect(addresses.last == "b")
+            try await following
+            #expect(seen.value == ["a", "b"])
         }
     }
 }

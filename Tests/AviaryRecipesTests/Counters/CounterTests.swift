@@ -85,10 +85,11 @@ struct CounterTests {
     }
 
     @Test func `the leader's clock counts, whichever member is asked`() async throws {
-        try await TestingEnsemble.withEnsemble { ensemble in
+        try await withEnsemble { ensemble in
             var passages: [PeriodicGate.Passage] = []
             for member in ensemble.members {
-                try await ZooKeeper.withSession(member.connectString) { zk in
+                try await ZooKeeper.withSession(member.connectString, configuration: .longSession) {
+                    zk in
                     let gate = PeriodicGate(zk, at: "/gate", every: .seconds(3600))
                     passages.append(try await gate.pass())
                 }

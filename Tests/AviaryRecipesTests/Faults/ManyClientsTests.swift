@@ -17,7 +17,9 @@ struct ManyClientsTests {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for number in 0..<count {
                 group.addTask {
-                    try await ZooKeeper.withSession(ensemble.connectString) { zk in
+                    try await ZooKeeper.withSession(
+                        ensemble.connectString, configuration: .longSession
+                    ) { zk in
                         try await zk.waitUntilConnected()
                         connected.withLock { $0 += 1 }
                         try await body(number, zk)
@@ -26,12 +28,14 @@ struct ManyClientsTests {
             }
             group.addTask {
                 try await eventually("all are connected") { connected.value == count }
-                try await ZooKeeper.withSession(ensemble.connectString) { zk in
+                try await ZooKeeper.withSession(ensemble.connectString, configuration: .longSession)
+                { zk in
                     try await zk.waitUntilConnected()
                     try await meanwhile(zk)
                 }
             }
-            try await group.waitForAll()
+            // Unlike `waitForAll`, this cancels the other clients when one fails.
+            for try await _ in group {}
         }
     }
 
@@ -48,7 +52,7 @@ struct ManyClientsTests {
     }
 
     @Test func `fifty follow a configuration, also when their server dies`() async throws {
-        try await TestingEnsemble.withEnsemble { ensemble in
+        try await withEnsemble { ensemble in
             try await withClients(50, of: ensemble) { _, zk in
                 var last = 0
                 for try await update in ConfigurationNode<Int>(zk, at: "/c", codec: .json).updates {
@@ -70,7 +74,7 @@ struct ManyClientsTests {
 
     @Test func `a configuration is read whole while leaders die in the middle of it`() async throws
     {
-        try await TestingEnsemble.withEnsemble { ensemble in
+        try await withEnsemble { ensemble in
             let path = Path("/app/config")
             try await withClients(6, of: ensemble) { _, zk in
                 for try await snapshot in ReadyConfiguration(zk, at: path).updates {
@@ -100,14 +104,14 @@ struct ManyClientsTests {
     }
 
     @Test func `those whose sessions end leave a group, and nobody else does`() async throws {
-        try await TestingEnsemble.withEnsemble { ensemble in
+        try await withEnsemble { ensemble in
             let sessions = Kept<[Int: SessionID]>([:])
             let isOver = Kept(false)
             try await withClients(60, of: ensemble) { number, zk in
                 sessions.withLock { $0[number] = zk.sessionID }
                 do {
                     try await MemberGroup(zk, at: "/g").withMembership("\(number)") { _ in
-                        try await eventually("the test is over") { isOver.value }
+                        while !isOver.value { try await Task.sleep(for: .milliseconds(50)) }
                     }
                 } catch let error as ClientError where error.code == .sessionExpired {
                     #expect(number < 20)

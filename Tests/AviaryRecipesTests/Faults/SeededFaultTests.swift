@@ -14,6 +14,8 @@ struct SeededFaultTests {
 
         func enter(_ grant: Grant, _ number: Int, _ trial: Trial) async throws {
             tokens.withLock { tokens in
+                // A member whose session the test has expired may start after its successor.
+                if trial.isDeceived(number) { return }
                 #expect(tokens.last ?? 0 < grant.token, "seed \(trial.seed)")
                 tokens.append(grant.token)
             }

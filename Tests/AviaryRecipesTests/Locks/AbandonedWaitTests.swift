@@ -51,8 +51,19 @@ struct AbandonedWaitTests {
                     try await bench.withSession(tap: tap) { zk in
                         try await zk.sync()
                         tap.allow(step)
-                        let task = Task { try await recipe(zk) {} }
-                        try await Task.sleep(for: .milliseconds(15))
+                        let hasEnded = Kept(false)
+                        let task = Task {
+                            defer { hasEnded.withLock { $0 = true } }
+                            try await recipe(zk) {}
+                        }
+                        if isContended {
+                            // A blocked waiter gives no signal. Cancelling it earlier is valid too.
+                            try await Task.sleep(for: .milliseconds(15))
+                        } else {
+                            try await eventually("a reply is kept, or all is done") {
+                                tap.isKeeping || hasEnded.value
+                            }
+                        }
                         task.cancel()
                         try await Task.sleep(for: .milliseconds(5))
                         tap.letGo()
@@ -81,8 +92,14 @@ struct AbandonedWaitTests {
                 try await bench.withSession(tap: tap) { zk in
                     try await zk.sync()
                     tap.allow(step)
-                    let task = Task { try await recipe(zk) { count.withLock { $0 += 1 } } }
-                    try await Task.sleep(for: .milliseconds(15))
+                    let hasEnded = Kept(false)
+                    let task = Task {
+                        defer { hasEnded.withLock { $0 = true } }
+                        try await recipe(zk) { count.withLock { $0 += 1 } }
+                    }
+                    try await eventually("a reply is kept, or all is done") {
+                        tap.isKeeping || hasEnded.value
+                    }
                     try server.cutOff(zk.sessionID)
                     // What was kept is lost with its connection.
                     try await eventually("it is noticed") { zk.state != .connected }
@@ -100,8 +117,7 @@ struct AbandonedWaitTests {
         try await LockBench.run { bench in
             let count = 200
             let tap = Wiretap()
-            // Nobody has to confirm anything meanwhile.
-            try await bench.withSession(timeout: .seconds(60)) { observer in
+            try await bench.withSession { observer in
                 let lock = Lock(observer, at: "/lock")
                 let (gate, opener) = AsyncStream.makeStream(of: Void.self)
                 try await withThrowingTaskGroup(of: Void.self) { group in
@@ -109,7 +125,7 @@ struct AbandonedWaitTests {
                     try await eventually("one holds") { try await lock.contenders().count == 1 }
                     for _ in 0..<count {
                         group.addTask {
-                            try await bench.withSession(timeout: .seconds(60), tap: tap) { zk in
+                            try await bench.withSession(tap: tap) { zk in
                                 try await Lock(zk, at: "/lock").withLock { _ in }
                             }
                         }

@@ -18,7 +18,7 @@ struct HandoverTests {
     private func withPair(_ tap: Wiretap, _ body: (Pair) async throws -> Void) async throws {
         try await LockBench.run { bench in
             try await bench.withSession { holder in
-                try await bench.withSession(timeout: .seconds(60), tap: tap) { zk in
+                try await bench.withSession(tap: tap) { zk in
                     let lock = Lock(holder, at: "/lock")
                     let (gate, opener) = AsyncStream.makeStream(of: Void.self)
                     let first = Task { try await lock.withLock { _ in for await _ in gate {} } }

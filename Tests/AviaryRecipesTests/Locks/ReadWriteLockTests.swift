@@ -91,7 +91,11 @@ struct ReadWriteLockTests {
                     #expect(line.first?.isReader == true && line.first?.node == grant.node)
                     try grant.check()
                     #expect(writer.withLock { $0?.isIn.value } == false)
-                    try await Task.sleep(for: .milliseconds(50))
+                    try await eventually("the reader has queued") {
+                        try await lock.contenders().count == 3
+                    }
+                    // Round trips on the reader's session, in which it could wrongly enter.
+                    for _ in 0..<20 { try await zk.sync() }
                     #expect(!reader.isIn.value, "a reader does not pass a writer who waits")
                     reader.task.cancel()
                     _ = await reader.task.result

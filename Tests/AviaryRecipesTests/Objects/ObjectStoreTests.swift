@@ -1,6 +1,7 @@
 import AviaryClient
 import AviaryRecipes
 import AviaryTesting
+import TestSupport
 import Testing
 
 private struct Network: StoredObject, Hashable {
@@ -122,13 +123,13 @@ struct ObjectStoreTests {
                 for try await _ in reader.updates(of: Network.self, "n") {}
             }
             try await store.transaction { try await $0.create(Network(id: "n")) }
-            async let seen = {
-                var names: [String] = []
+            let seen = Kept<[String]>([])
+            async let following: Void = {
                 for try await network in reader.updates(of: Network.self, "n") {
-                    names.append(network.name)
+                    seen.withLock { $0.append(network.name) }
                 }
-                return names
             }()
+            try await eventually("the reader has started") { !seen.value.isEmpty }
             try await reader.updates(ofAll: Network.self).waitFor("it is there") { $0.count == 1 }
             for name in ["a", "b", "c"] {
                 async let arrives: Void = reader.updates(of: Network.self, "n").waitFor(
@@ -139,8 +140,10 @@ struct ObjectStoreTests {
                 try await store.transaction { try await $0.update(Network(id: "n", name: name)) }
                 try await arrives
             }
+            try await eventually("the reader has the newest") { seen.value.last == "c" }
             try await store.transaction { try await $0.delete(Network.self, "n") }
-            let names = try await seen
+            try await following
+            let names = seen.value
             // Who is slow may miss one, and never goes back.
             #expect(names.count > 1 && names == names.sorted())
         }
@@ -152,6 +155,7 @@ struct ObjectStoreTests {
         try await withSessions { _, one, other in
             let store = Self.store(one)
             try await store.transaction { try await $0.create(Network(id: "n", name: "0")) }
+            let caughtUp = Kept(0)
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for _ in 0..<50 {
                     group.addTask {
@@ -160,6 +164,7 @@ struct ObjectStoreTests {
                             let next = Int(network.name) ?? -1
                             #expect(next > last)
                             last = next
+                            if last == 100 { caughtUp.withLock { $0 += 1 } }
                         }
                         #expect(last == 100)
                     }
@@ -187,6 +192,7 @@ struct ObjectStoreTests {
                 try await store.updates(of: Network.self, "n").waitFor("the last") {
                     $0.name == "100"
                 }
+                try await eventually("all readers have the last") { caughtUp.value == 50 }
                 try await store.transaction { try await $0.delete(Network.self, "n") }
                 try await group.waitForAll()
             }

@@ -43,7 +43,7 @@ struct OversizeTests {
         },
     ]
 
-    private var configuration = ClientConfiguration()
+    private var configuration = ClientConfiguration.longSession
 
     init() {
         configuration.backoff = Backoff(initial: .milliseconds(1), maximum: .milliseconds(1))

@@ -51,7 +51,9 @@ struct RetryTests {
     {
         try await TestingServer.withServer { server in
             let sessions = Kept<[SessionID]>([])
-            try await ZooKeeper.withSessionRenewal(server.connectString, repeatable: true) { zk in
+            try await ZooKeeper.withSessionRenewal(
+                server.connectString, repeatable: true, configuration: .longSession
+            ) { zk in
                 try await zk.waitUntilConnected()
                 if leavesNode { try await zk.create("/own", mode: .ephemeral) }
                 sessions.withLock { $0.append(zk.sessionID) }
@@ -72,7 +74,9 @@ struct RetryTests {
         try await TestingServer.withServer { server in
             for (error, expected) in cases {
                 let runs = Kept(0)
-                let result: Void? = try? await ZooKeeper.withSessionRenewal(server.connectString) {
+                let result: Void? = try? await ZooKeeper.withSessionRenewal(
+                    server.connectString, configuration: .longSession
+                ) {
                     zk in
                     try await zk.waitUntilConnected()
                     runs.withLock { $0 += 1 }

@@ -1,6 +1,7 @@
 import AviaryClient
 import AviaryRecipes
 import AviaryTesting
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5)))
@@ -76,7 +77,7 @@ struct ReplicatedMapTests {
                         try await ours.remove("a")
                         try await ours.put("b", "2")
                         try await ours.put("c", "3")
-                        while !theirs.isStale { try await Task.sleep(for: .milliseconds(5)) }
+                        try await eventually("the map is stale") { theirs.isStale }
                         let error = await #expect(throws: ClientError.self) {
                             try await theirs.put("d", "4")
                         }

@@ -2,6 +2,7 @@ import AviaryClient
 import AviaryRecipes
 import AviaryTesting
 import Synchronization
+import TestSupport
 import Testing
 
 struct WeightedPlacementTests {
@@ -45,8 +46,8 @@ struct SmallStoresTests {
                         return read < 10 ? "starting" : "running"
                     }
                 } _: { _ in
-                    while reads.load(ordering: .relaxed) < 20 {
-                        try await Task.sleep(for: .milliseconds(5))
+                    try await eventually("the status is read 20 times") {
+                        reads.load(ordering: .relaxed) >= 20
                     }
                     let status = try await zk.getData("/status")
                     #expect(status.text == "running" && status.stat.version == 2)
@@ -57,23 +58,30 @@ struct SmallStoresTests {
 
     @Test func `a guard ends what runs when the session is another one`() async throws {
         let settings = ["readonlymode.enabled": "true"]
-        try await TestingEnsemble.withEnsemble(settings: settings) { ensemble in
+        try await withEnsemble(settings: settings) { ensemble in
             for member in ensemble.members.dropFirst() { await member.stop() }
-            var configuration = ClientConfiguration()
+            var configuration = ClientConfiguration.longSession
             configuration.allowsReadOnly = true
             let servers = ensemble.connectString
             try await ZooKeeper.withSession(servers, configuration: configuration) { zk in
-                try await zk.waitUntilConnected()
-                let (started, start) = AsyncStream<Void>.makeStream()
+                try await eventually("the session is read-only") { zk.state == .readOnly }
+                let (hasStarted, hasEnded) = (Kept(false), Kept(false))
                 try await withTask {
-                    try await SessionGuard(zk, grace: .seconds(60)).run {
-                        start.finish()
+                    defer { hasEnded.withLock { $0 = true } }
+                    try await SessionGuard(zk).run {
+                        hasStarted.withLock { $0 = true }
                         try await untilCancelled()
                     }
                 } _: { task in
-                    for await _ in started {}
+                    try await eventually("the body has started") { hasStarted.value }
                     for member in ensemble.members.dropFirst() { try await member.restart() }
-                    await #expect(throws: SessionGuard.Loss.self) { try await task.value }
+                    try await ensemble.waitUntilServing()
+                    try await eventually("the guard has ended in state \(zk.state)") {
+                        hasEnded.value
+                    }
+                    await #expect(
+                        throws: SessionGuard.Loss.sessionOver(ClientError(.sessionExpired))
+                    ) { try await task.value }
                 }
             }
         }
