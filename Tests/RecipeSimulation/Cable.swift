@@ -24,6 +24,9 @@ final class Cable: ChannelOutboundHandler, @unchecked Sendable {
         self.loop = loop
     }
 
+    // A debug build of NIO traps on a dropped promise.
+    deinit { opening?.fail(ChannelError.eof) }
+
     func open(within limit: TimeAmount) -> EventLoopFuture<any Channel> {
         let promise = loop.makePromise(of: (any Channel).self)
         opening = promise

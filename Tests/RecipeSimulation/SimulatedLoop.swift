@@ -36,18 +36,17 @@ final class SimulatedLoop: EventLoop, @unchecked Sendable {
         deadline: NIODeadline, _ task: @escaping @Sendable () throws -> T
     ) -> Scheduled<T> {
         let promise = makePromise(of: T.self)
-        let timer = Timer()
+        let timer = Timer(promise)
         let due = (Int64(clamping: deadline.uptimeNanoseconds) / 1000).addingReportingOverflow(1)
         if !due.overflow {
             world.timeline.schedule(at: due.partialValue) {
-                if timer.isCancelled { return }
+                if timer.promise == nil { return }
                 self.add {
-                    if timer.isCancelled { return }
-                    promise.assumeIsolated().completeWith(Result { try task() })
+                    timer.promise.take()?.assumeIsolated().completeWith(Result { try task() })
                 }
             }
         }
-        return Scheduled(promise: promise) { timer.isCancelled = true }
+        return Scheduled(promise: promise) { timer.promise = nil }
     }
 
     func scheduleTask<T>(
@@ -62,7 +61,13 @@ final class SimulatedLoop: EventLoop, @unchecked Sendable {
         callback(nil)
     }
 
-    private final class Timer: @unchecked Sendable {
-        var isCancelled = false
+    private final class Timer<Value>: @unchecked Sendable {
+        /// Nil once the timer has fired or is cancelled.
+        var promise: EventLoopPromise<Value>?
+
+        init(_ promise: EventLoopPromise<Value>) { self.promise = promise }
+
+        // A trial ends with timers pending, and a debug build of NIO traps on a dropped promise.
+        deinit { promise?.fail(EventLoopError.shutdown) }
     }
 }
