@@ -70,7 +70,7 @@ struct AbandonmentTests {
     ]
 
     @Test(arguments: recipes.indices)
-    func `wherever a task is cancelled, no node of it is left`(recipe: Int) async throws {
+    func `cancellation at any step leaves no ephemeral node`(recipe: Int) async throws {
         try await LockBench.run { bench in
             var isDone = false
             for step in 0..<100 where !isDone {
@@ -100,7 +100,7 @@ struct AbandonmentTests {
     }
 
     @Test(arguments: recipes.indices)
-    func `wherever the connection breaks, it goes on and leaves nothing`(recipe: Int) async throws {
+    func `a recipe survives a disconnect at any step and leaves no node`(recipe: Int) async throws {
         try await LockBench.run { bench in
             // Only our own server can be told to break a connection.
             guard let server = bench.server else { return }

@@ -8,7 +8,7 @@ import Testing
 struct NameTests {
     private struct Subnet: StoredObject { var id: String }
 
-    @Test func `a name that cannot be a node's is refused at once`() async throws {
+    @Test func `an invalid or reserved node name is refused`() async throws {
         try await withSession { _, zk in
             let writes: [() async throws -> Void] = [
                 { try await ReadyConfiguration(zk, at: "/a").publish(["ready": []]) },
@@ -75,7 +75,7 @@ struct NameTests {
         }
     }
 
-    @Test func `of two canonically equivalent names the newer counts`() async throws {
+    @Test func `the newer of two canonically equivalent names wins`() async throws {
         try await withSession { _, zk in
             let configuration = ReadyConfiguration(zk, at: "/a")
             try await configuration.publish(["Jos\u{e9}": [1]])

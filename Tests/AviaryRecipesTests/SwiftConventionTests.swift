@@ -32,7 +32,7 @@ struct SwiftConventionTests {
         }
     }
 
-    @Test func `the JSON codec and Foundation read each other`() throws {
+    @Test func `the JSON codec and Foundation decode each other's output`() throws {
         let codec = Codec<Settings>.json
         #expect(try codec.decode(Array(JSONEncoder().encode(Settings()))) == Settings())
         #expect(
@@ -40,7 +40,7 @@ struct SwiftConventionTests {
                 == Settings())
     }
 
-    @Test func `values that earlier releases stored still read`() throws {
+    @Test func `values stored by earlier releases are still decoded`() throws {
         let stored = """
             {"url":{"relative":"https://example.com/a?b=c"},"key":[1,2],"price":{"exponent":-1,"length":1,
             "isNegative":false,"isCompact":true,"mantissa":[15,0,0,0,0,0,0,0]}}

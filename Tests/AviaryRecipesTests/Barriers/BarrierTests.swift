@@ -12,7 +12,7 @@ struct BarrierTests {
         let done = Atomic(0)
     }
 
-    @Test func `a barrier holds back until it is opened, also over a broken connection`()
+    @Test func `a barrier blocks until it is opened, even across a reconnect`()
         async throws
     {
         try await withSessions { server, one, other in
@@ -31,7 +31,7 @@ struct BarrierTests {
         }
     }
 
-    @Test func `three begin together and end together, three rounds on one path`() async throws {
+    @Test func `members enter and leave a reused double barrier together`() async throws {
         try await withSessions { _, one, other in
             let tally = Tally()
             try await withThrowingTaskGroup(of: Void.self) { group in
@@ -58,7 +58,7 @@ struct BarrierTests {
         }
     }
 
-    @Test func `too few do not begin, and leave nothing`() async throws {
+    @Test func `a double barrier with too few members times out and cleans up`() async throws {
         try await withSession { _, zk in
             let barrier = DoubleBarrier(zk, at: "/double", count: 2)
             await #expect(throws: RecipeError.timedOut) {
@@ -68,7 +68,7 @@ struct BarrierTests {
         }
     }
 
-    @Test func `what a crash has left behind lets nobody pass`() async throws {
+    @Test func `a stale ready node does not open a double barrier`() async throws {
         try await withSession { _, zk in
             try await zk.create("/double")
             try await zk.create("/double/ready")
@@ -81,7 +81,7 @@ struct BarrierTests {
 
     /// A timeout cancels the same work, but at a moment that a test cannot choose.
     @Test(arguments: 0..<7)
-    func `a member that gives up does not pass by an old ready node`(replyCount: Int) async throws {
+    func `a stale ready node does not admit a cancelled member`(replyCount: Int) async throws {
         try await LockBench.run { bench in
             let tap = Wiretap()
             try await bench.withSession(tap: tap) { zk in
@@ -104,7 +104,7 @@ struct BarrierTests {
         }
     }
 
-    @Test func `when a member is lost inside, the others leave without it`() async throws {
+    @Test func `members leave a double barrier without one that has expired`() async throws {
         try await withSessions { server, one, other in
             let isInside = Kept(false)
             // If either member fails, the group cancels the other, which would wait for it forever.

@@ -5,7 +5,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(5)))
 struct TreeCacheTests {
-    @Test func `a cache begins with all there is and follows each change`() async throws {
+    @Test func `a cache loads the existing subtree, and reports each change`() async throws {
         try await withSessions { _, one, other in
             for path in ["/a", "/a/b", "/a/b/c", "/z"] { try await one.create(Path(path), path) }
             try await TreeCache.withCache(other, of: "/a") { cache in
@@ -27,7 +27,7 @@ struct TreeCacheTests {
         }
     }
 
-    @Test func `a cache of children leaves out what is below them, and never makes its root`()
+    @Test func `a cache of children omits grandchildren, and creates no root`()
         async throws
     {
         try await withSessions { _, one, other in
@@ -45,7 +45,7 @@ struct TreeCacheTests {
         }
     }
 
-    @Test func `a node that is made anew while the cache is cut off counts as replaced`()
+    @Test func `a node recreated during a disconnect is reported as replaced`()
         async throws
     {
         try await withSessions { server, one, other in
@@ -95,7 +95,7 @@ struct TreeCacheTests {
         }
     }
 
-    @Test func `a slow reader gets the newest state and all that changed`() async throws {
+    @Test func `a slow reader gets all changes merged into one update`() async throws {
         try await withSessions { _, one, other in
             try await one.create("/a")
             try await TreeCache.withCache(other, of: "/a") { cache in

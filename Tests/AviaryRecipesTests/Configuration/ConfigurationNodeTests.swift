@@ -9,7 +9,7 @@ struct ConfigurationNodeTests {
         var connections: Int
     }
 
-    @Test func `who follows a value ends with the newest, and never goes back`() async throws {
+    @Test func `updates arrive in order across a reconnect, up to the newest`() async throws {
         try await withSessions { server, one, other in
             let writer = ConfigurationNode<Int>(one, at: "/root/config-me", codec: .json)
             let reader = ConfigurationNode<Int>(other, at: "/root/config-me", codec: .json)
@@ -33,7 +33,7 @@ struct ConfigurationNodeTests {
         }
     }
 
-    @Test func `who needs a value before it is written waits for it`() async throws {
+    @Test func `whenStored waits until a value is written`() async throws {
         try await withSessions { _, one, other in
             let reader = ConfigurationNode<Limits>(one, at: "/limits", codec: .json)
             async let early = reader.whenStored().value
@@ -50,7 +50,7 @@ struct ConfigurationNodeTests {
         }
     }
 
-    @Test func `a change that another was faster with is refused`() async throws {
+    @Test func `a store with an outdated version is refused`() async throws {
         try await withSession { _, zk in
             let node = ConfigurationNode<Limits>(zk, at: "/limits", codec: .json)
             try await node.store(Limits(connections: 10))
@@ -65,7 +65,7 @@ struct ConfigurationNodeTests {
         }
     }
 
-    @Test func `a value that cannot be read is told when it is asked for, and ends no updates`()
+    @Test func `an undecodable value fails a load, and updates skip it`()
         async throws
     {
         try await withSession { _, zk in

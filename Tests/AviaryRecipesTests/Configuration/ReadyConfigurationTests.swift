@@ -14,7 +14,7 @@ struct ReadyConfigurationTests {
         return entries
     }
 
-    @Test func `nobody ever reads a mixture`() async throws {
+    @Test func `a reader never sees a mix of two configurations`() async throws {
         try await withSessions { _, one, other in
             let writer = ReadyConfiguration(one, at: "/app/config")
             let reader = ReadyConfiguration(other, at: "/app/config")
@@ -35,7 +35,7 @@ struct ReadyConfigurationTests {
         }
     }
 
-    @Test func `two who publish at once do not mix either`() async throws {
+    @Test func `concurrent publishers leave one complete configuration`() async throws {
         try await withSessions { _, one, other in
             let ours = ReadyConfiguration(one, at: "/c")
             let theirs = ReadyConfiguration(other, at: "/c")
@@ -51,7 +51,7 @@ struct ReadyConfigurationTests {
     }
 
     @Test
-    func `who does not lead any more writes nothing, and a broken change is no configuration`()
+    func `a deposed leader cannot publish, and a partial publication reads as nil`()
         async throws
     {
         try await withSession { _, zk in

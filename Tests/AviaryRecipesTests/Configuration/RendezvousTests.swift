@@ -14,7 +14,7 @@ struct RendezvousTests {
     ]
 
     @Test(arguments: orders)
-    func `master and worker meet, whoever comes first`(order: [Part]) async throws {
+    func `a worker gets the master's address in any start order`(order: [Part]) async throws {
         try await withSessions { _, one, other in
             let ours = Rendezvous(one, at: "/jobs/7")
             let theirs = Rendezvous(other, at: "/jobs/7")
@@ -40,7 +40,7 @@ struct RendezvousTests {
         }
     }
 
-    @Test func `workers hear of another address, and of the end`() async throws {
+    @Test func `a worker gets each new address until the rendezvous closes`() async throws {
         try await withSessions { _, one, other in
             let worker = Rendezvous(other, at: "/job")
             let seen = Kept<[String]>([])

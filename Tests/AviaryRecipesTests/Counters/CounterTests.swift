@@ -5,7 +5,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(5)))
 struct CounterTests {
-    @Test func `nobody's addition is lost, and each sum is given once`() async throws {
+    @Test func `concurrent additions all count, and return distinct sums`() async throws {
         try await withSessions { _, one, other in
             let sums = try await withThrowingTaskGroup(of: [Int64].self) { group in
                 for zk in [one, other, one, other] {
@@ -23,7 +23,7 @@ struct CounterTests {
         }
     }
 
-    @Test func `each encoding is that of others, and no other is believed`() async throws {
+    @Test func `a counter writes its encoding, and rejects others and overflow`() async throws {
         try await withSession { _, zk in
             let small = SharedCounter(zk, at: "/small", encoding: .int32, seed: 1000)
             #expect(try await small.value() == 1000)
@@ -48,7 +48,7 @@ struct CounterTests {
         }
     }
 
-    @Test func `ids of different processes never meet, and cost one write a block`() async throws {
+    @Test func `ids are unique across clients, and cost one write per block`() async throws {
         try await withSessions { _, one, other in
             let ours = IDBlocks(SharedCounter(one, at: "/ids"), size: 100)
             let theirs = IDBlocks(SharedCounter(other, at: "/ids"), size: 100)
@@ -62,7 +62,7 @@ struct CounterTests {
         }
     }
 
-    @Test func `one of many passes in each period`() async throws {
+    @Test func `only one client passes a periodic gate in each period`() async throws {
         try await withSessions { _, one, other in
             let passages = try await withThrowingTaskGroup(of: PeriodicGate.Passage.self) { group in
                 for zk in [one, other, one, other] {
@@ -84,7 +84,7 @@ struct CounterTests {
         }
     }
 
-    @Test func `the leader's clock counts, whichever member is asked`() async throws {
+    @Test func `a gate passed on one server is closed on the others`() async throws {
         try await withEnsemble { ensemble in
             var passages: [PeriodicGate.Passage] = []
             for member in ensemble.members {

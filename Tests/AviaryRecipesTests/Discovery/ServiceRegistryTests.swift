@@ -5,7 +5,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(5)))
 struct ServiceRegistryTests {
-    @Test func `an instance's text is Curator's, byte for byte`() throws {
+    @Test func `an instance's JSON matches Curator's byte for byte`() throws {
         var instance = ServiceInstance(
             "svc", id: "id1", address: "10.0.0.9", port: 8080, payload: "text")
         instance.registrationTime = 1_700_000_000_000
@@ -17,7 +17,7 @@ struct ServiceRegistryTests {
         #expect(try ServiceInstance(try JSON(parsing: Array(text.utf8))) == instance)
     }
 
-    @Test func `what Java needs is kept, and what is unknown does no harm`() throws {
+    @Test func `parsing keeps Java's type tags, and ignores unknown fields`() throws {
         let text =
             #"{"new":[1],"name":"s","id":"1","payload":{"@class":"com.example.Load","value":1.50},"#
             + #""serviceType":"PERMANENT","enabled":false,"uriSpec":{"parts":["#
@@ -35,13 +35,13 @@ struct ServiceRegistryTests {
         }
     }
 
-    @Test func `an address is made from its template`() {
+    @Test func `an instance's URI is built from its template`() {
         var instance = ServiceInstance("web", address: "h", port: 1, sslPort: 2)
         instance.uriSpec = .init("{scheme}://{address}:{ssl-port}/{name}?{unknown}")
         #expect(instance.uri == "https://h:2/web?{unknown}")
     }
 
-    @Test func `a service's instances are given out in turn while they are there`() async throws {
+    @Test func `a provider returns enabled instances in round-robin order`() async throws {
         try await withSessions { server, one, other in
             let registry = ServiceRegistry(one, at: "/discovery")
             let reader = ServiceRegistry(other, at: "/discovery")
@@ -74,7 +74,7 @@ struct ServiceRegistryTests {
         }
     }
 
-    @Test func `a static instance stays, and a bad node among good ones is told`() async throws {
+    @Test func `a static instance is listed, and a malformed one reported`() async throws {
         try await withSession { _, zk in
             let registry = ServiceRegistry(zk, at: "/discovery")
             var instance = ServiceInstance("db", id: "1", address: "a")

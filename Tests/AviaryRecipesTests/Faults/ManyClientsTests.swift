@@ -51,7 +51,7 @@ struct ManyClientsTests {
         }
     }
 
-    @Test func `fifty follow a configuration, also when their server dies`() async throws {
+    @Test func `50 readers get updates in order although a follower dies`() async throws {
         try await withEnsemble { ensemble in
             try await withClients(50, of: ensemble) { _, zk in
                 var last = 0
@@ -72,8 +72,7 @@ struct ManyClientsTests {
         }
     }
 
-    @Test func `a configuration is read whole while leaders die in the middle of it`() async throws
-    {
+    @Test func `readers see no partial configuration during leader failovers`() async throws {
         try await withEnsemble { ensemble in
             let path = Path("/app/config")
             try await withClients(6, of: ensemble) { _, zk in
@@ -103,7 +102,7 @@ struct ManyClientsTests {
         }
     }
 
-    @Test func `those whose sessions end leave a group, and nobody else does`() async throws {
+    @Test func `only members whose sessions expire leave a group`() async throws {
         try await withEnsemble { ensemble in
             let sessions = Kept<[Int: SessionID]>([:])
             let isOver = Kept(false)

@@ -31,7 +31,7 @@ struct SeededFaultTests {
         }
     }
 
-    @Test func `one has a lock at a time`() async throws {
+    @Test func `a lock has one holder despite disconnects and expiries`() async throws {
         try await Trial.run { trial in
             let holders = Holders()
             try await trial.withMembers { number, zk in
@@ -44,7 +44,7 @@ struct SeededFaultTests {
         }
     }
 
-    @Test func `all copies of a replicated map become the same`() async throws {
+    @Test func `the copies of a replicated map converge despite disconnects`() async throws {
         try await Trial.run { trial in
             let maps = Kept<[Int: ReplicatedMap<Int, Int>]>([:])
             let done = Kept(0)

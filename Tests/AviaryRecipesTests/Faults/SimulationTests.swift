@@ -30,7 +30,7 @@ import Testing
     }
 
     /// 50 seeds of each recipe, or as many as `AVIARY_SEEDS` says. A seed that fails is printed, and fails again.
-    @Test func `recipes keep their promises whatever breaks`() async throws {
+    @Test func `recipes keep their guarantees under random faults`() async throws {
         let count = ProcessInfo.processInfo.environment["AVIARY_SEEDS"] ?? "50"
         let (text, isWell) = try await simulate("--count", count)
         #expect(isWell, "\(text)")
@@ -70,7 +70,9 @@ import Testing
         ("counts-short", "barrier", "enters with"), ("leaves-early", "barrier", "leaves after"),
         ("reads-before", "objects", "changes are there of"),
     ])
-    func `a mistake is found`(_ mistake: String, _ recipe: String, _ words: String) async throws {
+    func `injected bugs are found`(_ mistake: String, _ recipe: String, _ words: String)
+        async throws
+    {
         // A run stops at its first violation, and in seed 1 a short count shows when a member leaves.
         let (text, _) = try await simulate(
             recipe, "--mistake", mistake, "--seed", "2", "--count", "500")

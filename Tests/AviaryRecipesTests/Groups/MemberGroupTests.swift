@@ -5,7 +5,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(5)))
 struct MemberGroupTests {
-    @Test func `members are seen from joining to leaving, in their order`() async throws {
+    @Test func `members are listed in join order until they leave`() async throws {
         try await withSessions { _, one, other in
             let group = MemberGroup(one, at: "/services/web")
             #expect(try await group.members().isEmpty)
@@ -24,7 +24,7 @@ struct MemberGroupTests {
         }
     }
 
-    @Test func `members that one transaction made are in the order of their paths`() async throws {
+    @Test func `members created in one transaction are ordered by path`() async throws {
         try await withSessions { _, one, _ in
             let names = (0..<10).map { "\($0)" }
             try await one.create("/group")
@@ -35,7 +35,7 @@ struct MemberGroupTests {
         }
     }
 
-    @Test func `who watches hears of joining, leaving and other data`() async throws {
+    @Test func `a watcher sees a member join, change its data and leave`() async throws {
         try await withSessions { _, one, other in
             let changes = MemberGroup(other, at: "/group").changes
             try await MemberGroup(one, at: "/group").withMembership("a", "idle") { me in
@@ -50,7 +50,7 @@ struct MemberGroupTests {
         }
     }
 
-    @Test func `an id that another has is refused, or awaited`() async throws {
+    @Test func `joining with a taken id fails, or waits until it is free`() async throws {
         try await withSessions { server, one, other in
             let (ready, isReady) = AsyncStream<Void>.makeStream()
             try await withTask {
@@ -77,7 +77,7 @@ struct MemberGroupTests {
         }
     }
 
-    @Test func `who has no id gets a number, and keeps it`() async throws {
+    @Test func `a member without an id keeps its number when it is recreated`() async throws {
         try await withSessions { _, one, other in
             let group = MemberGroup(one, at: "/g")
             try await group.withMembership(nil, "x") { me in
@@ -105,7 +105,7 @@ struct MemberGroupTests {
         }
     }
 
-    @Test func `a member stays over a broken connection, and leaves when it is cancelled`()
+    @Test func `a member survives a reconnect, and leaves when cancelled`()
         async throws
     {
         try await withSessions { server, one, other in

@@ -18,19 +18,19 @@ struct JSONTests {
         var map = ["a": [1.5, -2]]
     }
 
-    @Test func `what a type writes it reads back`() throws {
+    @Test func `a Codable value survives a round trip`() throws {
         let value = Everything()
         let text = try JSON(encoding: value).text
         #expect(try JSON(parsing: text).decode(as: Everything.self) == value)
     }
 
-    @Test func `a text is written as it was read`() throws {
+    @Test func `parsed JSON is written back unchanged`() throws {
         let text =
             #"{"b":1.50,"a":[true,null,12345678901234567890,1e-7],"b2":"\u001F\t\"é/","c":{}}"#
         #expect(String(decoding: try JSON(parsing: Array(text.utf8)).text, as: UTF8.self) == text)
     }
 
-    @Test func `escapes and spaces mean what they say`() throws {
+    @Test func `escapes are decoded, and whitespace is skipped`() throws {
         let text = " { \"a\" : [ \"\\ud83d\\ude00\\u00e9\\ud800\\/\" , -0.5e+3 ] }\r\n"
         let json = try JSON(parsing: Array(text.utf8))
         #expect(json == ["a": ["😀é\u{fffd}/", .number("-0.5e+3")]])
@@ -42,7 +42,7 @@ struct JSONTests {
         "\"\\u12\"",
         "\"\n\"", "1 2", "[1 2]", "{1:2}", "nul", "+1", "'a'", "NaN",
     ])
-    func `what is no JSON is refused`(text: String) {
+    func `malformed JSON is refused`(text: String) {
         #expect(throws: JSONError.self) { try JSON(parsing: Array(text.utf8)) }
     }
 
@@ -52,13 +52,13 @@ struct JSONTests {
         #expect((try? Codec<[String: [Int]]>.json.decode(Array(text.utf8))) == expected)
     }
 
-    @Test func `bytes that are no text, and texts without end, are refused`() {
+    @Test func `invalid UTF-8 and excessive nesting are refused`() {
         #expect(throws: JSONError.self) { try JSON(parsing: [0x22, 0xff, 0x22]) }
         let deep = [UInt8](repeating: UInt8(ascii: "["), count: 1_000_000)
         #expect(throws: JSONError.self) { try JSON(parsing: deep) }
     }
 
-    @Test func `a value of another type is a mistake that names its place`() throws {
+    @Test func `a type mismatch is reported with its coding path`() throws {
         let json: JSON = ["list": [1, "two"]]
         let error = #expect(throws: DecodingError.self) {
             try json.decode(as: [String: [Int]].self)

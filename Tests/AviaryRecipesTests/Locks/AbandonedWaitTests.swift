@@ -30,7 +30,7 @@ struct AbandonedWaitTests {
     ]
 
     @Test(arguments: recipes.indices, [true, false])
-    func `wherever a task is cancelled, no node of it is left`(
+    func `cancellation at any step leaves no ephemeral node`(
         recipe: Int, isContended: Bool
     ) async throws {
         let recipe = Self.recipes[recipe]
@@ -80,7 +80,7 @@ struct AbandonedWaitTests {
     }
 
     @Test(arguments: recipes.indices)
-    func `wherever the connection breaks, it is held once, and no node is left`(
+    func `after a disconnect at any step, the body runs and no node is left`(
         recipe: Int
     ) async throws {
         let recipe = Self.recipes[recipe]
@@ -113,7 +113,7 @@ struct AbandonedWaitTests {
         }
     }
 
-    @Test func `two hundred wait, and a release wakes one`() async throws {
+    @Test func `a release wakes only one of 200 waiters`() async throws {
         try await LockBench.run { bench in
             let count = 200
             let tap = Wiretap()

@@ -17,7 +17,8 @@ struct ContenderNameTests {
             ("x--72057594037927870-0000000009", 9, false),
             ("a-lock-2147483647", .max, false), ("a-lock--2147483648", .min, false),
         ] as [(String, Int32, Bool)])
-    func `each known recipe's nodes are in line`(name: String, number: Int32, isShared: Bool) {
+    func `node names of known lock recipes are parsed`(name: String, number: Int32, isShared: Bool)
+    {
         let contender = ContenderName(name)
         #expect(contender?.number == number)
         #expect(contender?.isShared == isShared)
@@ -27,11 +28,11 @@ struct ContenderNameTests {
         "", "7", "lock", "-lock-", "0-first", "qn-0000000001", "x-0000000001", "-lock-99999999999",
         "_c_8ad1f1ae-5f1c-4b0e-9c46-3a3b2d6e1f00-member-0000000001", "-lock-0000000001-",
     ])
-    func `other nodes are nobody's`(name: String) {
+    func `other node names are not contenders`(name: String) {
         #expect(ContenderName(name) == nil)
     }
 
-    @Test func `numbers that a server may give twice are refused`() {
+    @Test func `sequence numbers near or past overflow are refused`() {
         #expect(
             LockQueue.isUsable(0) && LockQueue.isUsable(1 << 30)
                 && LockQueue.isUsable(Int32.max - 1 << 20))

@@ -43,7 +43,7 @@ struct HandoverTests {
         }
     }
 
-    @Test func `who is next has the lock without asking`() async throws {
+    @Test func `the next waiter acquires the lock without another request`() async throws {
         let tap = Wiretap()
         try await withPair(tap) { pair in
             pair.release()
@@ -52,7 +52,7 @@ struct HandoverTests {
         }
     }
 
-    @Test func `who is next and has lost its node lines up again`() async throws {
+    @Test func `the next waiter queues again if its node is deleted`() async throws {
         let tap = Wiretap()
         try await withPair(tap) { pair in
             let waiting = try await pair.holder.getChildren("/lock").max {

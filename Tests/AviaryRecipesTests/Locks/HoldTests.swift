@@ -66,7 +66,7 @@ struct HoldTests {
         }
     }
 
-    @Test func `who asks for the lock back is heard, and the lock stays`() async throws {
+    @Test func `a holder is notified of a revocation, and keeps the lock`() async throws {
         try await LockBench.run { bench in
             try await bench.withSession { zk in
                 try await Lock(zk, at: "/lock").withLock { grant in
@@ -84,7 +84,7 @@ struct HoldTests {
         }
     }
 
-    @Test func `a fenced transaction is done only while the lock is held`() async throws {
+    @Test func `a fenced transaction commits only while the lock is held`() async throws {
         try await LockBench.run { bench in
             try await bench.withSession { zk in
                 try await zk.create("/value", "0")

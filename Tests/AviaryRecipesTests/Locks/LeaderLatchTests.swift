@@ -6,7 +6,7 @@ import Testing
 /// Who leads, and who is told.
 @Suite(.serialized)
 struct LeaderLatchTests {
-    @Test func `one leads at a time, and terms rise over failures`() async throws {
+    @Test func `when a leader's session expires, the next has a higher term`() async throws {
         try await LockBench.run { bench in
             guard let server = bench.server else { return }
             let terms = Kept<[Int64]>([])
@@ -40,7 +40,7 @@ struct LeaderLatchTests {
     @Test(arguments: [
         (LeaderLatch.Layout.latch, "-latch-"), (.selector, "-lock-"), (.kazoo, "__lock__"),
     ])
-    func `participants are seen in their order`(
+    func `participants are listed in queue order`(
         layout: LeaderLatch.Layout, mark: String
     ) async throws {
         try await LockBench.run { bench in
@@ -62,7 +62,7 @@ struct LeaderLatchTests {
         }
     }
 
-    @Test func `who asks is told of each leader, and of none`() async throws {
+    @Test func `an observer sees each leader, and nil between leaders`() async throws {
         try await LockBench.run { bench in
             try await bench.withSession { zk in
                 try await bench.withSession { observer in

@@ -6,7 +6,7 @@ import Testing
 /// Whom a lock lets in, and when.
 @Suite(.serialized)
 struct LockTests {
-    @Test func `there is one holder at a time, and tokens rise`() async throws {
+    @Test func `a lock has one holder at a time, and its tokens increase`() async throws {
         try await LockBench.run { bench in
             let log = Kept<(inside: Int, tokens: [Int64])>((0, []))
             try await withThrowingTaskGroup(of: Void.self) { group in
@@ -41,7 +41,7 @@ struct LockTests {
         (.kazoo, ["[0-9a-f]{32}__lock__0000000000"]),
         (.both, ["_c_[0-9a-f-]{36}-lock-0000000000", "[0-9a-f-]{36}__lock__0000000001"]),
     ])
-    func `a layout's nodes have the names that others look for`(
+    func `each layout names its nodes as Curator or kazoo does`(
         layout: LockLayout, names: [String]
     ) async throws {
         try await LockBench.run { bench in
@@ -65,7 +65,7 @@ struct LockTests {
         }
     }
 
-    @Test func `whoever holds the lock may take it again, and so may child tasks`() async throws {
+    @Test func `a lock is reentrant for its holder and for child tasks`() async throws {
         try await LockBench.run { bench in
             try await bench.withSession { zk in
                 let lock = Lock(zk, at: "/lock")
@@ -82,7 +82,7 @@ struct LockTests {
         }
     }
 
-    @Test func `a task that outlives its parent's hold keeps it until it is done`() async throws {
+    @Test func `a lock stays held until a task that re-entered it finishes`() async throws {
         try await LockBench.run { bench in
             try await bench.withSession { zk in
                 let lock = Lock(zk, at: "/lock")
@@ -113,7 +113,7 @@ struct LockTests {
         }
     }
 
-    @Test func `who does not get the lock in time leaves no node`() async throws {
+    @Test func `a waiter that times out leaves no node`() async throws {
         try await LockBench.run { bench in
             try await bench.withSession { zk in
                 try await bench.withSession { other in
@@ -137,7 +137,7 @@ struct LockTests {
         }
     }
 
-    @Test func `contenders are listed in their order, with what they say of themselves`()
+    @Test func `contenders are listed in queue order with their data`()
         async throws
     {
         try await LockBench.run { bench in

@@ -41,7 +41,7 @@ struct ReadWriteLockTests {
     }
 
     @Test(arguments: [LockLayout.curator, .kazoo, .both])
-    func `readers share, a writer is alone, and none is passed`(layout: LockLayout) async throws {
+    func `readers share and writers exclude, in queue order`(layout: LockLayout) async throws {
         try await LockBench.run { bench in
             try await bench.withSession { zk in
                 let lock = ReadWriteLock(zk, at: "/lock", layout: layout)
@@ -72,7 +72,7 @@ struct ReadWriteLockTests {
     }
 
     @Test(arguments: [LockLayout.curator, .kazoo, .both])
-    func `who has written reads on before the next writer`(layout: LockLayout) async throws {
+    func `a downgraded writer reads before the next writer`(layout: LockLayout) async throws {
         try await LockBench.run { bench in
             try await bench.withSession { zk in
                 let lock = ReadWriteLock(zk, at: "/lock", layout: layout)
@@ -109,7 +109,7 @@ struct ReadWriteLockTests {
         }
     }
 
-    @Test func `who has lost the lock while writing does not read on`() async throws {
+    @Test func `a writer that has lost its lock is not downgraded`() async throws {
         try await LockBench.run { bench in
             try await bench.withSession { zk in
                 let lock = ReadWriteLock(zk, at: "/lock")
@@ -129,7 +129,7 @@ struct ReadWriteLockTests {
         }
     }
 
-    @Test func `a writer may read, a reader may not write`() async throws {
+    @Test func `a writer may take the read lock, but a reader cannot upgrade`() async throws {
         try await LockBench.run { bench in
             try await bench.withSession { zk in
                 let lock = ReadWriteLock(zk, at: "/lock")

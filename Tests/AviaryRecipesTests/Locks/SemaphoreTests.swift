@@ -28,7 +28,7 @@ struct SemaphoreTests {
         return inside.withLock { $0.most }
     }
 
-    @Test func `so many are in at once, and no more`() async throws {
+    @Test func `a semaphore admits holders up to its limit`() async throws {
         try await LockBench.run { bench in
             try await bench.withSession { zk in
                 try await bench.withSession { other in
@@ -44,7 +44,7 @@ struct SemaphoreTests {
         }
     }
 
-    @Test func `a shared limit is followed while somebody waits`() async throws {
+    @Test func `raising a shared limit admits a waiter`() async throws {
         try await LockBench.run { bench in
             try await bench.withSession { zk in
                 try await zk.create("/limit", [0, 0, 0, 1])
@@ -82,7 +82,7 @@ struct SemaphoreTests {
         }
     }
 
-    @Test func `sets that have locks in common never block each other`() async throws {
+    @Test func `overlapping lock sets exclude each other without deadlock`() async throws {
         try await LockBench.run { bench in
             try await bench.withSession { zk in
                 try await bench.withSession { other in
@@ -113,7 +113,7 @@ struct SemaphoreTests {
         }
     }
 
-    @Test func `a set is held whole or not at all`() async throws {
+    @Test func `a lock set releases all locks if one times out or is lost`() async throws {
         try await LockBench.run { bench in
             try await bench.withSession { zk in
                 try await bench.withSession { other in

@@ -15,8 +15,7 @@ struct ManualTests {
     @Test(arguments: [
         ("RecipeSimulation/Models/Snippets.swift", 5), ("RecipeService/RecipeService.swift", 1),
     ])
-    func `the fault tests run the examples as the pages have them`(file: String, count: Int) throws
-    {
+    func `the fault tests' examples match the manual`(file: String, count: Int) throws {
         let root = (1...4).reduce(URL(filePath: #filePath)) { url, _ in
             url.deletingLastPathComponent()
         }

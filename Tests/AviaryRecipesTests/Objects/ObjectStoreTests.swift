@@ -32,7 +32,7 @@ struct ObjectStoreTests {
             ])
     }
 
-    @Test func `both ends of a reference are kept`() async throws {
+    @Test func `changing one end of a reference updates the other`() async throws {
         try await withSession { _, zk in
             let store = Self.store(zk)
             try await store.transaction { transaction in
@@ -58,7 +58,7 @@ struct ObjectStoreTests {
         }
     }
 
-    @Test func `what cannot be is refused, and nothing of it is done`() async throws {
+    @Test func `an invalid transaction is refused, and changes nothing`() async throws {
         try await withSession { _, zk in
             let store = Self.store(zk)
             try await store.transaction { transaction in
@@ -84,7 +84,7 @@ struct ObjectStoreTests {
         }
     }
 
-    @Test func `what others change meanwhile is read again`() async throws {
+    @Test func `a transaction runs again after a concurrent change`() async throws {
         try await withSessions { _, one, other in
             try await Self.store(one).transaction { try await $0.create(Network(id: "n")) }
             try await withThrowingTaskGroup(of: Void.self) { group in
@@ -115,7 +115,7 @@ struct ObjectStoreTests {
         }
     }
 
-    @Test func `who follows an object has the newest, and hears of its end`() async throws {
+    @Test func `an object's updates arrive in order, and end with its deletion`() async throws {
         try await withSessions { _, one, other in
             let store = Self.store(one)
             let reader = Self.store(other)
@@ -149,7 +149,7 @@ struct ObjectStoreTests {
         }
     }
 
-    @Test func `those who follow one object share what is read, whoever comes and goes`()
+    @Test func `readers of an object stay current while others start and stop`()
         async throws
     {
         try await withSessions { _, one, other in

@@ -5,7 +5,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(5)))
 struct DistributedQueueTests {
-    @Test func `each item is taken once, in its order`() async throws {
+    @Test func `two consumers take each item once, in order`() async throws {
         try await withSessions { _, one, other in
             let queue = DistributedQueue(one, at: "/queues/a")
             let theirs = DistributedQueue(other, at: "/queues/a")
@@ -22,7 +22,7 @@ struct DistributedQueueTests {
         }
     }
 
-    @Test func `who waits goes on waiting over a broken connection`() async throws {
+    @Test func `a consumer keeps waiting across reconnects`() async throws {
         try await withSessions { server, one, other in
             async let item = DistributedQueue(other, at: "/q").take()
             // A queue of its own, because `take` ignores the locks of `withNext`.
@@ -76,7 +76,7 @@ struct DistributedQueueTests {
         }
     }
 
-    @Test func `what cannot be read, and what is no item, stays where it is`() async throws {
+    @Test func `undecodable items and foreign nodes are skipped and kept`() async throws {
         try await withSession { _, zk in
             let queue = DistributedQueue(zk, at: "/q", layout: .curator)
             try await zk.create("/q")
@@ -93,7 +93,7 @@ struct DistributedQueueTests {
         }
     }
 
-    @Test func `an item comes back if who took it fails, or is lost`() async throws {
+    @Test func `an item is redelivered if its consumer throws or expires`() async throws {
         try await withSessions { server, one, other in
             let queue = DistributedQueue(one, at: "/q")
             let theirs = DistributedQueue(other, at: "/q")

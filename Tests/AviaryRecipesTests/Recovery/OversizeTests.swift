@@ -63,7 +63,7 @@ struct OversizeTests {
         }
     }
 
-    @Test func `new sessions do not repeat such a request forever`() async throws {
+    @Test func `session renewal does not retry an oversized request forever`() async throws {
         try await TestingServer.withServer(settings: Self.settings) { server in
             let error = await #expect(throws: ClientError.self) {
                 try await ZooKeeper.withSessionRenewal(

@@ -87,7 +87,7 @@ struct RetryTests {
         }
     }
 
-    @Test func `a node that was created again does not show that a write was lost`() async throws {
+    @Test func `a recreated node does not prove that a write was not applied`() async throws {
         try await withSession { _, zk in
             try await zk.create("/a")
             let seen = zk.lastZxid
@@ -141,7 +141,7 @@ struct RetryTests {
         }
     }
 
-    @Test func `a claim's wait can be limited`() async throws {
+    @Test func `waiting for a held claim times out, and leaves no node`() async throws {
         try await withSessions { _, one, other in
             try await ExclusiveClaim(one, at: "/a").run("first", timeout: .zero) { _ in
                 for timeout in [Duration.zero, .milliseconds(20)] {

@@ -5,7 +5,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(5)))
 struct BlockLeasesTests {
-    @Test func `new blocks go first, then the one that is free the longest`() async throws {
+    @Test func `unused blocks are leased first, then the earliest released`() async throws {
         try await withSessions { server, one, other in
             let ours = BlockLeases(one, at: "/nat/router/10.0.0.1")
             let theirs = BlockLeases(other, at: "/nat/router/10.0.0.1")
@@ -27,7 +27,7 @@ struct BlockLeasesTests {
         }
     }
 
-    @Test func `no block is given to two`() async throws {
+    @Test func `concurrent clients never lease the same block`() async throws {
         try await withSessions { _, one, other in
             let blocks = try await withThrowingTaskGroup(of: [Int].self) { group in
                 for zk in [one, other, one, other] {

@@ -11,7 +11,7 @@ struct ExclusiveClaimTests {
         let terms = Mutex<[Int64]>([])
     }
 
-    @Test func `one has it at a time, and each next one a higher term`() async throws {
+    @Test func `a claim has one owner at a time, and its tokens increase`() async throws {
         try await withSessions { _, one, other in
             let owners = Owners()
             try await withThrowingTaskGroup(of: Void.self) { group in
@@ -34,7 +34,7 @@ struct ExclusiveClaimTests {
         }
     }
 
-    @Test func `others see who has it`() async throws {
+    @Test func `other clients see a claim's owner and its release`() async throws {
         try await withSessions { _, one, other in
             let theirs = ExclusiveClaim(other, at: "/switch")
             try await ExclusiveClaim(one, at: "/switch").run("node-1") { _ in

@@ -9,7 +9,7 @@ struct OwnedStateTests {
     private let active = StateKey("active", .last)
     private let routes = StateKey("routes", .multiple)
 
-    @Test func `the first keeps a key, and may change it`() async throws {
+    @Test func `only its owner can change a first-writer key`() async throws {
         try await withSessions { server, one, other in
             let ours = OwnedState(one, at: "/state", namespace: "cluster")
             let theirs = OwnedState(other, at: "/state", namespace: "cluster")
@@ -28,7 +28,7 @@ struct OwnedStateTests {
         }
     }
 
-    @Test func `the last takes the other's place, and no reader sees a gap`() async throws {
+    @Test func `a last-writer key changes owner without a gap for readers`() async throws {
         try await withSessions { _, one, other in
             let ours = OwnedState(one, at: "/state", namespace: "h")
             let theirs = OwnedState(other, at: "/state", namespace: "h")
@@ -51,7 +51,7 @@ struct OwnedStateTests {
         }
     }
 
-    @Test func `of several values each has its owner`() async throws {
+    @Test func `only its owner can remove a value of a multi-value key`() async throws {
         try await withSessions { _, one, other in
             let ours = OwnedState(one, at: "/state", namespace: "h")
             let theirs = OwnedState(other, at: "/state", namespace: "h")
@@ -68,7 +68,7 @@ struct OwnedStateTests {
         }
     }
 
-    @Test func `nothing is said of an object that is not there`() async throws {
+    @Test func `setting the state of a missing object fails`() async throws {
         try await withSession { _, zk in
             let state = OwnedState(zk, at: "/state", namespace: "h", objects: "/models")
             await #expect(throws: RecipeError.gone("/models/Port/1")) {
@@ -82,7 +82,7 @@ struct OwnedStateTests {
         }
     }
 
-    @Test func `a fail-fast key goes with the session that is`() async throws {
+    @Test func `only fail-fast keys expire with the fail-fast session`() async throws {
         try await withSessions { server, one, other in
             let state = OwnedState(one, at: "/state", namespace: "h", failFast: other)
             let container = StateKey("container", .last, isFailFast: true)
@@ -96,7 +96,7 @@ struct OwnedStateTests {
 }
 
 extension OwnedStateTests {
-    @Test func `the state of an object is followed from host to host`() async throws {
+    @Test func `state updates follow an object's binding to another host`() async throws {
         try await withSessions { _, one, other in
             let first = OwnedState(one, at: "/state", namespace: "host-1")
             let second = OwnedState(one, at: "/state", namespace: "host-2")

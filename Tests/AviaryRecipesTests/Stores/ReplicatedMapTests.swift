@@ -8,7 +8,7 @@ import Testing
 struct ReplicatedMapTests {
     private typealias Table = ReplicatedMap<String, String>
 
-    @Test func `what one learns all have, and the newest counts`() async throws {
+    @Test func `a put reaches every copy, and the newest value wins`() async throws {
         try await withSessions { _, one, other in
             try await Table.withMap(one, at: "/tables/arp") { ours in
                 try await Table.withMap(other, at: "/tables/arp") { theirs in
@@ -43,7 +43,7 @@ struct ReplicatedMapTests {
         }
     }
 
-    @Test func `a persistent entry counts where nobody has learned anything`() async throws {
+    @Test func `a persistent entry applies unless an ephemeral one overrides it`() async throws {
         try await withSessions { server, one, other in
             try await ReplicatedMap<Int, Int>.withMap(one, at: "/t") { ours in
                 try await ours.putPersistent(1, 10)
@@ -67,7 +67,7 @@ struct ReplicatedMapTests {
         }
     }
 
-    @Test func `what happened while it was cut off is there after it`() async throws {
+    @Test func `a map is stale while disconnected, and then catches up`() async throws {
         try await withSessions { server, one, other in
             try await Table.withMap(one, at: "/t") { ours in
                 for key in ["a", "b"] { try await ours.put(key, "1") }
@@ -93,7 +93,7 @@ struct ReplicatedMapTests {
         }
     }
 
-    @Test func `strangers are left alone, and commas refused`() async throws {
+    @Test func `malformed nodes are ignored, and keys with separators refused`() async throws {
         try await withSession { _, zk in
             for name in ["/t", "/t/stranger", "/t/1,x,0000000001", "/t/1,2,3,4", "/t/1,2,-5"] {
                 try await zk.create(Path(name))
@@ -112,7 +112,7 @@ struct ReplicatedMapTests {
         }
     }
 
-    @Test func `ten thousand entries are read, and one more is told at once`() async throws {
+    @Test func `a map loads 10,000 entries, and reports a put as one change`() async throws {
         try await withSessions { _, one, other in
             try await ReplicatedMap<Int, Int>.withMap(one, at: "/t") { ours in
                 try await ours.put(-1, 0)

@@ -16,7 +16,7 @@ struct WeightedPlacementTests {
         }
     }
 
-    @Test func `places are chosen as often as they weigh`() {
+    @Test func `places are chosen in proportion to their weights`() {
         let placement = WeightedPlacement([("a", 1), ("b", 1), ("c", 8), ("never", 0)])
         var dice = Dice()
         var counts: [String: Int] = [:]
@@ -26,7 +26,7 @@ struct WeightedPlacementTests {
         #expect((800...1200).contains(counts["a"] ?? 0))
     }
 
-    @Test func `what runs stays where it is, if it can`() {
+    @Test func `the current place is kept unless its weight is zero`() {
         let placement = WeightedPlacement([("a", 1), ("b", 0)])
         #expect((0..<10).allSatisfy { _ in placement.choose(keeping: "a") == "a" })
         #expect(placement.choose(keeping: "b") == "a")
@@ -36,7 +36,7 @@ struct WeightedPlacementTests {
 
 @Suite(.timeLimit(.minutes(5)))
 struct SmallStoresTests {
-    @Test func `a status is written when it changes`() async throws {
+    @Test func `a status is written only when it changes`() async throws {
         try await withSession { _, zk in
             let reads = Atomic(0)
             try await PersistentNode.withNode(zk, at: "/status") { [zk] node in
@@ -56,7 +56,7 @@ struct SmallStoresTests {
         }
     }
 
-    @Test func `a guard ends what runs when the session is another one`() async throws {
+    @Test func `a guard cancels its body when a read-only session is replaced`() async throws {
         let settings = ["readonlymode.enabled": "true"]
         try await withEnsemble(settings: settings) { ensemble in
             for member in ensemble.members.dropFirst() { await member.stop() }
