@@ -79,7 +79,7 @@ struct PacingTests {
     @Test
     mutating func `the window doubles while replies are prompt, and shrinks when they are late`() {
         submit(Self.read, times: 100)
-        #expect(rounds(10, 10, 10, 3000, 3000) == [2, 4, 8, 16, 2])
+        #expect(rounds(10, 10, 10, 3000, 3000) == [1, 2, 4, 8, 1])
     }
 
     @Test mutating func `a confirmation overtakes queued requests, which keep their order`() {
@@ -94,7 +94,7 @@ struct PacingTests {
 
     @Test
     mutating func `cancelling an answered request does not cancel the confirmation behind it`() {
-        let first = submit(Self.read)[0]
+        let first = submit(.exists("/a", watch: false))[0]
         submit(.sync("/"), .urgent)
         _ = bench.reply(1)
         bench.session.cancel(first)
@@ -110,6 +110,21 @@ struct PacingTests {
                 .fail(0, .connectionLost, .unknown, detail: nil),
                 .fail(1, .connectionLost, .notDone, detail: nil),
             ])
+    }
+
+    @Test mutating func `reads that are sent one at a time do not widen the window`() {
+        for _ in 0..<5 {
+            submit(Self.read)
+            #expect(rounds(10) == [1])
+        }
+        submit(Self.read, times: 30)
+        #expect(sent().count == 1)
+    }
+
+    @Test mutating func `an upload on an idle connection follows a ping`() {
+        _ = bench.pass(.seconds(2))
+        submit(Self.upload)
+        #expect(bench.sentHeaders().map { OpCode(rawValue: $0.type) } == [.ping, .setData])
     }
 
     @Test mutating func `a queued confirmation times out`() {

@@ -59,6 +59,17 @@ extension ZooKeeper {
 
     /// Whether the session has a ``HeldNode``.
     package var isHolding: Bool { driver.state.withLock { $0.session.isHolding } }
+
+    /// How many more requests the session accepts, and how many reply bytes its link has recently
+    /// delivered without a queue building up.
+    package var capacity: (requests: Int, replyBytes: Int) {
+        driver.state.withLock {
+            (
+                $0.session.settings.configuration.maximumOutstanding - $0.session.outstanding,
+                $0.session.window.replyLimitBytes
+            )
+        }
+    }
 }
 
 /// Confirms all nodes that a session holds with a single sync.

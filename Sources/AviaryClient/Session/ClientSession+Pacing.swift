@@ -22,13 +22,23 @@ extension ClientSession {
     /// How long a confirmation should wait at most, whether for the server or for earlier requests.
     var confirmationDelay: TimeAmount { .nanoseconds(negotiatedTimeout.nanoseconds / 8) }
 
-    /// Sends queued requests while the window has room.
-    ///
+    /// The queueing delay that the window allows. Requests must not time out because of it.
+    var windowInterval: TimeAmount {
+        guard let timeout = settings.configuration.requestTimeout else { return confirmationDelay }
+        return min(confirmationDelay, .nanoseconds(TimeAmount(timeout).nanoseconds / 4))
+    }
+
     /// A confirmation waits for room too. It proves the session alive as of its send time, so
     /// sending it behind a long transfer would only make it older on arrival.
+    func hasRoom(for request: Queued) -> Bool {
+        let waits = request.pacing == .urgent || request.operation.mayHaveLargeReply
+        return window.hasRoom(waitsForUnsized: waits, isHolding: isHolding)
+    }
+
+    /// Sends queued requests while the window has room.
     mutating func sendQueued(at now: NIODeadline) {
-        while phase == .connected, hasQueuedRequests,
-            closeDeadline != nil || window.hasRoom(isHolding: isHolding)
+        while phase == .connected, let next = queuedUrgent.first ?? queued.first,
+            closeDeadline != nil || hasRoom(for: next)
         {
             while let request = queuedUrgent.popFirst() { send(request, at: now) }
             guard let request = queued.popFirst() else { return }
@@ -41,6 +51,17 @@ extension ClientSession {
 
     // MARK: Uploads
 
+    /// Pings ahead of a large request on an idle connection, so that the upload gets the whole read
+    /// timeout.
+    mutating func prepareUpload(of operation: Operation, at now: NIODeadline) {
+        guard sent.isEmpty, now - lastHeard > uploadSampleInterval,
+            operation.byteCount >= SendWindow.initial.requestBytes
+        else { return }
+        ping(at: now)
+    }
+
+    private var uploadSampleInterval: TimeAmount { .nanoseconds(confirmationDelay.nanoseconds / 4) }
+
     /// Whether the oldest unanswered request is large enough to take noticeable time to send.
     var isUploading: Bool { sent.first?.byteCount ?? 0 >= 4096 }
 
@@ -49,7 +70,7 @@ extension ClientSession {
         guard let urgentSince, isUploading, upload.deliveredBytes < sent[0].byteCount else {
             return nil
         }
-        return max(urgentSince, upload.measuredAt + .nanoseconds(confirmationDelay.nanoseconds / 4))
+        return max(urgentSince, upload.measuredAt + uploadSampleInterval)
     }
 
     /// Counts progress with the oldest request as a sign of life: a server cannot answer a request

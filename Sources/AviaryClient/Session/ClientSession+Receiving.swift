@@ -73,7 +73,8 @@ extension ClientSession {
         let hasAdvanced = header.zxid > lastZxid
         if hasAdvanced { lastZxid = header.zxid }
         window.answered(
-            request.load, sentAt: request.writtenAt, at: now, interval: confirmationDelay)
+            request.load, replyBytes: body.count, isLimiting: hasQueuedRequests,
+            sentAt: request.writtenAt, at: now, interval: windowInterval)
         upload = UploadProgress()
         switch request.purpose {
         case .request: answer(request, header, body, sentAt, at: now)

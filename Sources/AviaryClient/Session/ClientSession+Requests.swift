@@ -121,7 +121,7 @@ extension ClientSession {
             sequence: sequence, operation: full, ticket: ticket, watch: watch, deadline: deadline,
             queuedAt: now, pacing: pacing)
         if pacing == .urgent { urgentSince = urgentSince ?? now }
-        if phase == .connected, !hasQueuedRequests, window.hasRoom(isHolding: isHolding) {
+        if phase == .connected, !hasQueuedRequests, hasRoom(for: request) {
             send(request, at: now)
         } else if pacing == .urgent {
             queuedUrgent.append(request)
@@ -219,6 +219,7 @@ extension ClientSession {
             effects.append(.fail(request.ticket, .refused(.unimplemented), .notDone, detail: nil))
             return
         }
+        prepareUpload(of: request.operation, at: now)
         xid = xid == .max ? 1 : xid + 1
         let (start, previouslySent) = (outbox.writerIndex, lastSent)
         let byteCount = write(request.operation, xid: xid, at: now)
@@ -237,7 +238,7 @@ extension ClientSession {
         case .expecting(let replyBytes): load.replyBytes = replyBytes
         case .urgent: load = SendWindow.Load()
         }
-        window.sent(load, at: now, interval: confirmationDelay)
+        window.sent(load, at: now, interval: windowInterval)
         lastPosition += 1
         let isUrgent = request.pacing == .urgent
         sent.append(

@@ -24,25 +24,31 @@ struct SendWindow: Sendable {
     }
 
     /// The window of an idle connection.
-    static let initial = Load(requestBytes: 64 << 10, replyBytes: 64 << 10, unsizedReplies: 2)
+    static let initial = Load(requestBytes: 64 << 10, replyBytes: 64 << 10, unsizedReplies: 1)
 
     private var inFlight = Load()
     /// The load that was answered promptly in the current interval, and in the one before it.
     private var delivered = (current: Load(), previous: Load())
     private var intervalEnd = NIODeadline.distantPast
 
+    /// The announced reply bytes that may be in flight now.
+    var replyLimitBytes: Int { limit { $0.replyBytes } }
+
     /// Whether another request of any size may be sent.
     ///
-    /// - Parameter isHolding: whether the session has a lock to confirm. Otherwise only announced
-    ///   replies are limited, so that loading a cache cannot delay the grant of a lock.
-    func hasRoom(isHolding: Bool) -> Bool {
-        hasRoom { $0.replyBytes }
-            && (!isHolding || hasRoom { $0.requestBytes } && hasRoom { $0.unsizedReplies })
+    /// - Parameters:
+    ///   - waitsForUnsized: whether the limit on unsized replies applies to that request.
+    ///   - isHolding: whether the session has a lock to confirm. Otherwise only announced replies
+    ///     are limited, so that loading a cache cannot delay the grant of a lock.
+    func hasRoom(waitsForUnsized: Bool, isHolding: Bool) -> Bool {
+        guard inFlight.replyBytes < replyLimitBytes else { return false }
+        guard isHolding else { return true }
+        return inFlight.requestBytes < limit { $0.requestBytes }
+            && (!waitsForUnsized || inFlight.unsizedReplies < limit { $0.unsizedReplies })
     }
 
-    private func hasRoom(_ field: (Load) -> Int) -> Bool {
-        let earned = max(field(delivered.current), field(delivered.previous))
-        return field(inFlight) < field(Self.initial) + earned
+    private func limit(_ field: (Load) -> Int) -> Int {
+        field(Self.initial) + max(field(delivered.current), field(delivered.previous))
     }
 
     /// - Parameter interval: the queueing delay that the window aims to stay below.
@@ -51,12 +57,21 @@ struct SendWindow: Sendable {
         inFlight.add(load)
     }
 
+    /// - Parameters:
+    ///   - replyBytes: the reply's real size.
+    ///   - isLimiting: whether requests are waiting for room. Only then does the limit on unsized
+    ///     replies grow, because earlier small replies say nothing about the next ones.
     mutating func answered(
-        _ load: Load, sentAt: NIODeadline, at now: NIODeadline, interval: TimeAmount
+        _ load: Load, replyBytes: Int, isLimiting: Bool, sentAt: NIODeadline, at now: NIODeadline,
+        interval: TimeAmount
     ) {
         advance(to: now, interval: interval)
         inFlight.add(load, times: -1)
-        if now - sentAt <= interval { delivered.current.add(load) }
+        guard now - sentAt <= interval else { return }
+        delivered.current.add(
+            Load(
+                requestBytes: load.requestBytes, replyBytes: replyBytes,
+                unsizedReplies: isLimiting ? load.unsizedReplies : 0))
     }
 
     private mutating func advance(to now: NIODeadline, interval: TimeAmount) {

@@ -3,9 +3,6 @@ import AviaryClient
 /// A path, and the expected size of the reply to a request for it. With that size, the client keeps
 /// a recipe's reads from delaying the confirmation of a lock.
 struct SizedPath {
-    /// The most requests, and the most reply bytes, that a recipe submits before it waits.
-    static let batchLimit = (count: 256, bytes: 1 << 20)
-
     let path: Path
     /// Nil if it is unknown.
     var replyBytes: Int?
@@ -17,22 +14,26 @@ struct SizedPath {
     }
 }
 
-extension [SizedPath] {
-    /// Consecutive runs within `batchLimit`. A larger reply is a batch by itself.
-    var batches: [ArraySlice<SizedPath>] {
-        var batches: [ArraySlice<SizedPath>] = []
-        var (start, bytes) = (0, 0)
-        for index in indices {
-            let size = self[index].replyBytes ?? 0
-            if index - start == SizedPath.batchLimit.count
-                || index > start && bytes + size > SizedPath.batchLimit.bytes
-            {
-                batches.append(self[start..<index])
-                (start, bytes) = (index, 0)
+extension ZooKeeper {
+    /// A batch may always have this many requests and reply bytes.
+    private static let minimumBatch = (count: 256, bytes: 256 << 10)
+
+    /// Takes the requests that a recipe submits before it waits; nil if none are left. Batches grow
+    /// with the client's send window, so a fast link needs few round trips, and on a slow one the
+    /// application's own requests do not wait long.
+    func nextBatch(of targets: inout ArraySlice<SizedPath>) -> ArraySlice<SizedPath>? {
+        guard !targets.isEmpty else { return nil }
+        let capacity = self.capacity
+        var bytes = max(Self.minimumBatch.bytes, capacity.replyBytes)
+        let batch = targets.prefix(max(Self.minimumBatch.count, capacity.requests / 16)).prefix {
+            target in
+            defer {
+                bytes -= target.replyBytes ?? Self.minimumBatch.bytes / Self.minimumBatch.count
             }
-            bytes += size
+            return bytes > 0
         }
-        return isEmpty ? [] : batches + [self[start...]]
+        targets = targets.dropFirst(batch.count)
+        return batch
     }
 }
 

@@ -89,7 +89,8 @@ extension ZooKeeper {
         _ parents: [SizedPath], withData: Bool, _ scope: Retry.Scope
     ) async throws(ClientError) -> (lists: [(parent: Path, list: ListReply)], failed: [SizedPath]) {
         var (lists, failed) = ([(parent: Path, list: ListReply)](), [SizedPath]())
-        for batch in parents.batches {
+        var rest = parents[...]
+        while let batch = nextBatch(of: &rest) {
             let pending = batch.map { parent in
                 submit(parent.request { .listChildren($0, withData: withData) }, scope: scope)
             }

@@ -71,7 +71,8 @@ extension ZooKeeper {
         request: (Path) -> Request<Reply>
     ) async throws(ClientError) -> [Reply?] {
         var replies: [Reply?] = []
-        for batch in targets.batches {
+        var rest = targets[...]
+        while let batch = nextBatch(of: &rest) {
             let pending = batch.map { submit($0.request(request), scope: scope) }
             for (target, reply) in zip(batch, pending) {
                 do throws(ClientError) {

@@ -43,6 +43,9 @@ class NarrowLink(DeploymentCase):
     def test_pipelined_reads_keep_the_lock(self):
         self.assert_lock_is_kept("reads", "8mbit", 70, 100_000)
 
+    def test_a_few_pipelined_reads_of_the_largest_values_keep_the_lock(self):
+        self.assert_lock_is_kept("reads", "5mbit", 4, 1_000_000)
+
     def test_slow_uploads_keep_the_lock_and_the_connection(self):
         self.assert_lock_is_kept("writes", "2mbit", 3, 700_000)
 
