@@ -36,7 +36,8 @@ public struct SessionGuard: Sendable {
     public func run<Result: Sendable>(
         @_inheritActorContext _ body: @escaping @Sendable () async throws -> Result
     ) async throws -> Result {
-        try await supervised {
+        let session = zk.sessionID
+        return try await supervised {
             do {
                 return try await body()
             } catch let error as ClientError where error.code == .sessionExpired {
@@ -44,12 +45,12 @@ public struct SessionGuard: Sendable {
                 throw Loss.sessionOver(error)
             }
         } by: {
-            try await untilLost()
+            try await untilLost(session)
         }
     }
 
-    private func untilLost() async throws {
-        var session = zk.sessionID
+    private func untilLost(_ first: SessionID) async throws {
+        var session = first
         for await state in zk.states {
             if state.isConnected {
                 // A different session has none of the original session's nodes.
