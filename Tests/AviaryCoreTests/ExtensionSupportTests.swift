@@ -48,6 +48,16 @@ struct ExtensionSupportTests {
         #expect(harness.core.announcesExtensions == true)
     }
 
+    @Test func `a leader with a list ignores what a returning learner remembers of others`() {
+        let members = ids(1, 2, 3)
+        for (stored, expected) in [(ids(1, 2), ids(1, 2)), ([], members)] {
+            var support = ExtensionSupport(ServerID(2), stored: stored)
+            support.restart(with: members)
+            support.merge(members, of: ServerID(1), members: members)
+            #expect(support.supporters == expected)
+        }
+    }
+
     @Test func `the list is stored only when it changes`() {
         let harness = CoreHarness.leader()
         for _ in 0..<2 { harness.fromLearner(.extensions(of: ServerID(1), supporters: ids(1))) }

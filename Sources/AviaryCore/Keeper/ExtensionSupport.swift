@@ -14,6 +14,9 @@ struct ExtensionSupport: Sendable {
     private var links: [ServerID: (id: LinkID, hasReported: Bool)] = [:]
     /// Members that this leader has found to lack support. This overrides other members' reports.
     private var lacking: Set<ServerID> = []
+    /// Whether this leader takes its learners' word about other members. It does so only if it had
+    /// no list when it was elected: a returning learner's list may be outdated.
+    private var acceptsHearsay = true
     /// The list that belongs on disk. Unlike `supporters`, it keeps a new leader that has yet to answer.
     private(set) var stored: [ServerID]
     /// The members that the log last named as keeping the extensions off.
@@ -36,7 +39,8 @@ struct ExtensionSupport: Sendable {
     /// Forgets the learners' links and any former members. Call when the role has changed.
     mutating func restart(with members: [ServerID]) {
         (links, lacking) = ([:], [])
-        supporters.removeAll { $0 != own && !members.contains($0) }
+        supporters = stored.filter { $0 == own || members.contains($0) }
+        acceptsHearsay = supporters == [own]
     }
 
     /// Removes the leader from the supporters until it answers this learner's report. The leader
@@ -67,7 +71,7 @@ struct ExtensionSupport: Sendable {
         if list.contains(server) { lacking.remove(server) } else { lacking.insert(server) }
         // Accept the sender even if it is not a member: a joining server connects before the
         // reconfiguration adds it.
-        let reported = list.filter { $0 == server || members.contains($0) }
+        let reported = list.filter { $0 == server || acceptsHearsay && members.contains($0) }
         supporters = Set(supporters + reported).subtracting(lacking).sorted()
     }
 }

@@ -68,6 +68,7 @@ struct DataDirectory: ~Copyable {
         statistics.snapshotLoadTime.add(recovery.snapshotTime)
         statistics.logLoadTime.add(recovery.logTime)
         let supporters = SupportersFile.load(in: dataFiles)
+        if supporters == nil { notes.append("ignoring the corrupt file \(SupportersFile.name)") }
         var store = SnapshotStore(
             files: dataFiles, logFiles: try PosixFiles(directory: logPath),
             compression: configuration.snapshotCompression)
@@ -85,7 +86,7 @@ struct DataDirectory: ~Copyable {
                 logDirectory: logFiles.directory)
         }
         membership = startup?.membership
-        self.supporters = supporters
+        self.supporters = supporters ?? []
         self.member = member
         log = TransactionLog(
             files: logFiles, preallocateBytes: configuration.preAllocSizeKiB << 10,

@@ -6,13 +6,14 @@ package enum SupportersFile {
     package static let name = "keeper-extensions"
     private static let maximumByteCount = 64 << 10
 
-    /// Loads the ids; empty if the file is missing, unreadable or corrupt.
-    package static func load<Files: FileSystem & ~Copyable>(in files: borrowing Files) -> [ServerID]
+    /// Loads the ids; empty if the file is missing or unreadable, and nil if it is corrupt.
+    package static func load<Files: FileSystem & ~Copyable>(in files: borrowing Files)
+        -> [ServerID]?
     {
         guard let text = try? files.text(of: name, limit: maximumByteCount) else { return [] }
         let ids = text.split(separator: " ").dropLast().compactMap { Int64($0) }
         let supporters = ids.map { ServerID($0) }
-        return text == line(supporters) ? supporters : []
+        return text == line(supporters) ? supporters : nil
     }
 
     /// Returns when the file is durable.
