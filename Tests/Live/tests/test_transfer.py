@@ -188,13 +188,19 @@ class Counts(TransferCase):
         self.client = self.server.client()
         self.assertEqual(20_000, self.add(self.path + '-copy'))
 
-    def test_numbers_that_are_too_far_away_are_told_and_left(self):
+    def test_numbers_that_are_too_far_away_are_refused(self):
         line = {'path': '/', 'kind': 'persistent', 'data': None, 'acl': [['cdrwa', 'world', 'anyone']]}
         names = ('/', '/1797500000', '/x-12345678901', '/y-123456789')
         self.file.write_text(''.join(json.dumps(dict(line, path=name)) + '\n' for name in names))
-        run = self.shell('import', self.path, self.file)
-        self.assertIn('1797500001', run.stderr)
+        run = self.shell('import', self.path, self.file, code=1)
+        self.assertIn('1797499998 steps', run.stderr)
+        self.shell('import', '--skip-counters', self.path, self.file)
         self.assertEqual(3, self.add(self.path))
+
+    def test_an_impossible_counter_is_refused(self):
+        for count in (-1, 2**63 - 1):
+            self.file.write_text(json.dumps({'path': '/', 'data': '', 'createdChildren': count}))
+            self.assertIn('createdChildren', self.shell('import', self.path, self.file, code=1).stderr)
 
     def test_a_parent_that_may_not_be_counted_on_is_named(self):
         acl = [['cdrwa', 'world', 'anyone']]

@@ -133,6 +133,9 @@ private struct Members: Decodable {
         base64 = try value(.base64, "text in quotes")
         ttl = try value(.ttlMilliseconds, "a number without quotes")
         createdChildren = try value(.createdChildren, "a number without quotes") ?? 0
+        guard (0...Int64(Int32.max)).contains(createdChildren) else {
+            throw ShellError("\"createdChildren\" must be from 0 to \(Int32.max)")
+        }
         if all.contains(.acl) {
             acl = try Self.acl((try? all.decode([[String]].self, forKey: .acl)) ?? [])
         }
