@@ -67,12 +67,10 @@ struct RestorePoint: ParsableArguments {
         guard isAtEnd, asked > end else { return }
         let reached = try LogCursor.time(of: last, in: logs)
         guard asked > reached?.milliseconds ?? end else { return }
-        let reason =
-            taken.map {
-                "is after the backup was taken, at \(Timestamp(milliseconds: $0 * 1000).text)"
-            }
-            ?? "is in the future"
-        let time = reached.map { " of \($0.text)" } ?? ""
+        let reason = taken == nil ? "is in the future" : "is after the backup was taken"
+        let time =
+            reached.map { " of \($0.text)" }
+            ?? ", from before \(Timestamp(milliseconds: end).text)"
         writeToStandardError(
             "aviary: warning: \(Timestamp(milliseconds: asked).text) \(reason); the restored state "
                 + "ends with the last transaction, \(last)\(time)\n")
