@@ -301,7 +301,7 @@ let package = Package(
         ),
         .testTarget(
             name: "ZabTests",
-            dependencies: ["Zab", "AviarySimulation", "AviaryWire", nioCore],
+            dependencies: ["Zab", "AviaryCore", "AviaryWire", nioCore],
             swiftSettings: relaxed),
         .testTarget(
             name: "AviaryCoreTests",
@@ -312,7 +312,8 @@ let package = Package(
         .testTarget(
             name: "AviaryStorageTests",
             dependencies: [
-                "AviaryStorage", "AviaryCore", "AviaryServer", "AviaryWire", nioCore,
+                "AviaryStorage", "AviaryCore", "AviaryServer", "AviarySimulation", "AviaryWire",
+                nioCore,
             ], swiftSettings: relaxed),
         .testTarget(
             name: "AviaryServerTests",

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// Nothing is left of what was cancelled.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct AbandonmentTests {
     /// What makes ephemeral nodes, and takes them away again.
     private static let recipes: [(String, @Sendable (ZooKeeper) async throws -> Void)] = [

@@ -1,9 +1,10 @@
 import AviaryClient
 import AviaryRecipes
 import AviaryTesting
+import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.sessions, .timeLimit(.minutes(2)))
 struct AccessTests {
     private struct Thing: StoredObject { var id: String }
 
@@ -11,7 +12,7 @@ struct AccessTests {
         defaultACL: [ACL], _ body: (_ owner: ZooKeeper, _ stranger: ZooKeeper) async throws -> Void
     ) async throws {
         try await withSession { server, stranger in
-            var configuration = ClientConfiguration.longSession
+            var configuration = ClientConfiguration()
             configuration.credentials = [.digest(user: "app", password: "secret")]
             configuration.defaultACL = defaultACL
             try await ZooKeeper.withSession(server.connectString, configuration: configuration) {

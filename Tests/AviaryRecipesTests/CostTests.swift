@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// What the documentation says that each recipe costs.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct CostTests {
     private static let writes: Set<OpCode> = [
         .create, .create2, .createContainer, .createTTL, .delete, .setData, .multi,

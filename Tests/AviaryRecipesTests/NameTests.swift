@@ -4,7 +4,7 @@ import AviaryTesting
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.sessions, .timeLimit(.minutes(2)))
 struct NameTests {
     private struct Subnet: StoredObject { var id: String }
 
@@ -54,9 +54,7 @@ struct NameTests {
 
     @Test func `a missing chroot is an error at once`() async throws {
         try await TestingServer.withServer { server in
-            try await ZooKeeper.withSession(
-                server.connectString + "/missing", configuration: .longSession
-            ) { zk in
+            try await ZooKeeper.withSession(server.connectString + "/missing") { zk in
                 let writes: [() async throws -> Void] = [
                     { try await SharedCounter(zk, at: "/a").add(1) },
                     { _ = try await PeriodicGate(zk, at: "/a", every: .seconds(1)).pass() },

@@ -6,7 +6,7 @@ import Testing
 /// A server of the test's own, and a session with it.
 func withSession(_ body: (TestingServer, ZooKeeper) async throws -> Void) async throws {
     try await TestingServer.withServer { server in
-        try await ZooKeeper.withSession(server.connectString, configuration: .longSession) { zk in
+        try await ZooKeeper.withSession(server.connectString) { zk in
             try await zk.waitUntilConnected()
             try await body(server, zk)
         }
@@ -18,29 +18,10 @@ func withSessions(
     _ body: (TestingServer, ZooKeeper, ZooKeeper) async throws -> Void
 ) async throws {
     try await withSession { server, one in
-        try await ZooKeeper.withSession(server.connectString, configuration: .longSession) {
-            other in
+        try await ZooKeeper.withSession(server.connectString) { other in
             try await other.waitUntilConnected()
             try await body(server, one, other)
         }
-    }
-}
-
-/// An ensemble whose members do not mistake a starved peer for a dead one.
-func withEnsemble(
-    settings: [String: String] = [:], _ body: (TestingEnsemble) async throws -> Void
-) async throws {
-    let limits = ["leaderTimeout": "20000", "syncLimit": "200"]
-    try await TestingEnsemble.withEnsemble(settings: limits.merging(settings) { $1 }, body)
-}
-
-extension ClientConfiguration {
-    /// A session that neither expires nor loses a lock when its process is starved. Tests of timeouts
-    /// are scenarios of `RecipeSimulation`.
-    static var longSession: ClientConfiguration {
-        var configuration = ClientConfiguration()
-        configuration.sessionTimeout = .seconds(600)
-        return configuration
     }
 }
 

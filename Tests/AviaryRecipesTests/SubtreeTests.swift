@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// Listing and deleting with Keeper's requests, and without them.
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.sessions, .timeLimit(.minutes(2)))
 struct SubtreeTests {
     private static let locked = [ACL(.all, "ip", "192.0.2.1")]
 

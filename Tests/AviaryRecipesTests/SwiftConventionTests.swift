@@ -5,7 +5,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.sessions, .timeLimit(.minutes(2)))
 struct SwiftConventionTests {
     private actor Ledger {
         var tokens: [Int64] = []
@@ -55,7 +55,7 @@ struct SwiftConventionTests {
             let sessions = Kept<Set<SessionID>>([])
             await #expect(throws: Done.self) {
                 try await ZooKeeper.withSessionRenewal(
-                    server.connectString, configuration: .longSession
+                    server.connectString
                 ) { zk in
                     try await zk.waitUntilConnected()
                     sessions.withLock { _ = $0.insert(zk.sessionID) }

@@ -1,10 +1,12 @@
 import AviaryCore
+import TestSupport
 import Testing
 
 @testable import AviarySimulation
 
 /// Faults follow each other faster than in ordinary seeds, so that they interrupt elections and
 /// synchronization. No disk is lost, so the checkers excuse no lost transaction.
+@Suite(.long)
 struct FrequentFaultSimulationTests {
     @Test(arguments: [0, 125, 250, 375] as [UInt64])
     func `frequent crashes and partitions lose no commit, and all members converge`(

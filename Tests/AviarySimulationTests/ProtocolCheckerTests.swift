@@ -1,6 +1,7 @@
 import AviaryCore
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 
@@ -11,6 +12,7 @@ private let (a1, a2, a3) = (Zxid(1 << 32 | 1), Zxid(1 << 32 | 2), Zxid(1 << 32 |
 private let b1 = Zxid(2 << 32 | 1)
 
 /// Deliveries that no server made: each invariant is seen to fail, and is the first that does.
+@Suite(.unit)
 struct ProtocolCheckerTests {
     @Test func `a correct change of leader violates no invariant`() {
         var checker = ProtocolChecker.ofThree()

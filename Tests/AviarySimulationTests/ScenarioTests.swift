@@ -1,7 +1,9 @@
 import AviarySimulation
 import Foundation
+import TestSupport
 import Testing
 
+@Suite(.long)
 struct ScenarioTests {
     private static let directory = URL(filePath: #filePath).deletingLastPathComponent()
         .appending(path: "Scenarios")

@@ -1,6 +1,8 @@
 import AviarySimulation
+import TestSupport
 import Testing
 
+@Suite(.long)
 struct SimulationTests {
     @Test(arguments: [0, 60, 120] as [UInt64])
     func `random faults violate no invariant and reach all common cases`(first: UInt64) {

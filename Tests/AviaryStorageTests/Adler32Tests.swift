@@ -1,9 +1,11 @@
 import AviaryCore
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import AviaryStorage
 
+@Suite(.unit)
 struct Adler32Tests {
     /// As RFC 1950 has it: byte by byte.
     private static func reference(_ bytes: some Sequence<UInt8>) -> Int64 {

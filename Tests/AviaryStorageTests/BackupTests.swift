@@ -7,6 +7,7 @@ import Testing
 @testable import AviaryStorage
 
 /// Copies of a server's files, also while it writes them.
+@Suite(.unit)
 struct BackupTests {
     private let settings = Recovery.Settings.tests
 

@@ -1,4 +1,5 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import AviaryCore
@@ -6,6 +7,7 @@ import Testing
 @testable import AviaryStorage
 
 /// A member that is brought up to date, and whose directory goes to a server of Apache's at any point.
+@Suite(.unit)
 struct CatchUpTests {
     /// A member that missed some epochs.
     private struct Member: ~Copyable {

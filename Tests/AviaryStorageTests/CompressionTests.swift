@@ -6,6 +6,7 @@ import Testing
 @testable import AviaryStorage
 @testable import AviaryWire
 
+@Suite(.unit)
 struct CompressionTests {
     /// Runs, noise, and text that repeats at every distance.
     private func samples() -> [[UInt8]] {

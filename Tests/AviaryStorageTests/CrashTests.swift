@@ -1,5 +1,6 @@
 import AviaryWire
 import Foundation
+import TestSupport
 import Testing
 
 @testable import AviaryCore
@@ -7,6 +8,7 @@ import Testing
 @testable import AviaryStorage
 
 /// Log and snapshots over a disk that loses what was not synced.
+@Suite(.long)
 struct CrashTests {
     /// One server that crashes again and again.
     private struct Life: ~Copyable {

@@ -6,6 +6,7 @@ import Testing
 @testable import AviaryStorage
 
 /// Files that were cut or altered. Nothing here may stop the process.
+@Suite(.unit)
 struct DamageTests {
     /// A directory with an empty snapshot and one log.
     private struct Sample: ~Copyable {

@@ -7,6 +7,7 @@ import Testing
 @testable import AviaryStorage
 
 /// The files with a member's epochs, read as at a start and written so that no crash harms them.
+@Suite(.unit)
 struct EpochFilesTests {
     /// A directory with these files; what they say together for a log that ends in an epoch.
     private func load(

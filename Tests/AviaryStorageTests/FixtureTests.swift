@@ -1,11 +1,13 @@
 import AviaryWire
 import Foundation
+import TestSupport
 import Testing
 
 @testable import AviaryCore
 @testable import AviaryStorage
 
 /// Data directories of real Apache ZooKeeper servers, whole and damaged.
+@Suite(.unit)
 struct FixtureTests {
     private static let readable = [
         "01-history-quorum1", "01b-history-standalone", "02-after-restart", "03-torn-tail",

@@ -7,6 +7,7 @@ import Testing
 @testable import AviaryText
 
 /// What the tools find without changing anything, and what they show of trees.
+@Suite(.unit)
 struct InspectionTests {
     private static let all = [
         "01-history-quorum1", "01b-history-standalone", "02-after-restart", "03-torn-tail",

@@ -6,6 +6,7 @@ import Testing
 @testable import AviaryStorage
 
 /// What the tools show of transaction logs.
+@Suite(.unit)
 struct LogInspectionTests {
     @Test func `every transaction of a directory is shown, in order`() throws {
         let directory = try StorageFixture("01-history-quorum1").copy()

@@ -1,6 +1,7 @@
 import AviaryWire
 import Foundation
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
@@ -9,6 +10,7 @@ import Testing
 
 /// A member of an ensemble over a disk that loses what was not synced: its log is truncated and
 /// replaced, its epochs are saved, and it crashes at any operation.
+@Suite(.long)
 struct MemberCrashTests {
     /// What a start may find: the first entries of a list, at least so many.
     private struct Outcome {

@@ -7,6 +7,7 @@ import Testing
 @testable import AviaryStorage
 
 /// What a member of an ensemble needs of its past.
+@Suite(.unit)
 struct MemberRecoveryTests {
     private func recovery(
         of directory: TemporaryDirectory, historyLimit: Int = 0, historyByteLimit: Int = .max,

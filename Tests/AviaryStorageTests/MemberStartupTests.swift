@@ -8,6 +8,7 @@ import Zab
 @testable import AviaryStorage
 
 /// What server 1 of three makes of its files.
+@Suite(.unit)
 struct MemberStartupTests {
     private let disk = SimulatedDisk()
     private static let id = HistoryID(value: 55, epoch: 1)

@@ -7,6 +7,7 @@ import Testing
 @testable import AviaryStorage
 
 /// Disks that do less than they should, with directories on which Apache's server starts.
+@Suite(.unit)
 struct OddDiskTests {
     /// A server's directory in memory, as a kill leaves it.
     private struct Sample: ~Copyable {
@@ -151,6 +152,7 @@ struct OddDiskTests {
 }
 
 /// A standalone server of Apache's begins no epoch when its counter is used up.
+@Suite(.unit)
 struct CountedOnTests {
     private func directory() throws -> TemporaryDirectory {
         let directory = try TemporaryDirectory()

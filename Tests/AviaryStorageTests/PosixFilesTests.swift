@@ -7,6 +7,7 @@ import Testing
 @testable import AviaryStorage
 @testable import AviarySystem
 
+@Suite(.unit)
 struct PosixFilesTests {
     @Test func `two servers cannot use one directory`() throws {
         let directory = try TemporaryDirectory()

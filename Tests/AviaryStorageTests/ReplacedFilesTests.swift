@@ -7,6 +7,7 @@ import Testing
 @testable import AviaryStorage
 
 /// What a leader's history has taken the place of.
+@Suite(.unit)
 struct ReplacedFilesTests {
     private func replaced(_ directory: TemporaryDirectory) -> [String] {
         directory.names.filter { $0.hasPrefix("replaced.") }

@@ -7,6 +7,7 @@ import Testing
 @testable import AviaryStorage
 
 /// A snapshot from a leader in the place of everything.
+@Suite(.unit)
 struct ReplacementTests {
     @Test(arguments: [5, 20, 40])
     func `H.3, ZOOKEEPER-2846: a received snapshot replaces all data, whether older or newer`(

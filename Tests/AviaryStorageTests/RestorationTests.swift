@@ -7,6 +7,7 @@ import Testing
 @testable import AviaryStorage
 
 /// Data directories that are made of backups, as of one transaction.
+@Suite(.unit)
 struct RestorationTests {
     private func restore(
         _ directory: TemporaryDirectory, to target: Restoration.Target,

@@ -5,6 +5,7 @@ import Testing
 @testable import AviaryCore
 @testable import AviaryStorage
 
+@Suite(.unit)
 struct RoundTripTests {
     private static let seeds: [UInt64] = [1, 2, 3, 4, 5, 6]
 

@@ -8,6 +8,7 @@ import Testing
 @testable import AviaryStorage
 
 /// The tree as a leader sends it, and as servers of Apache ZooKeeper 3.9.5 sent it.
+@Suite(.unit)
 struct SnapshotStreamTests {
     /// What stood between a SNAP and the next packet in `Tests/Fixtures/quorum-wire`.
     private struct Recording {

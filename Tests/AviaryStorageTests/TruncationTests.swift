@@ -48,6 +48,7 @@ struct MemberDirectory: ~Copyable {
     }
 }
 
+@Suite(.unit)
 struct TruncationTests {
     @Test(arguments: [0, 4096], [1, 2, 14, 15, 29, 30])
     func `H.13: a truncation cuts the log after the target and removes later logs`(

@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import Zab
 
 /// What servers of Apache say beside what the protocol needs, each in some releases.
+@Suite(.unit)
 struct ApacheHabitsTests {
     private let link = LinkID(1)
 

@@ -1,4 +1,5 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 import struct AviaryCore.SeededRandom
@@ -6,6 +7,7 @@ import struct AviaryCore.SeededRandom
 @testable import Zab
 
 /// Elections among several servers, whichever way their messages come.
+@Suite(.unit)
 struct ElectionOrderTests {
     /// Links keep their order; which one delivers next is drawn. Nothing is lost.
     private struct World {

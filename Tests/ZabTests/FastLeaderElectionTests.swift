@@ -1,8 +1,10 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import Zab
 
+@Suite(.unit)
 struct FastLeaderElectionTests {
     private let servers = (1...3).map { ServerID(Int64($0)) }
     private let start = Instant(milliseconds: 0)

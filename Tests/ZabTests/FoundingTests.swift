@@ -1,9 +1,11 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import Zab
 
 /// Ensembles that begin, history ids, and what a leader does about voters that are absent or there twice.
+@Suite(.unit)
 struct FoundingTests {
     private let candidate = Vote(leader: ServerID(3), zxid: .zero, peerEpoch: 0)
 

@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import Zab
 
 /// Disks that were lost or restored: no history is given up for another.
+@Suite(.unit)
 struct HistoryTests {
     private func vote(
         _ leader: Int64, _ zxid: Zxid, epoch: Int64 = 0, state: Notification.State = .looking,

@@ -1,9 +1,11 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import Zab
 
+@Suite(.unit)
 struct LeaderTests {
     private let one = LinkID(10)
     private let info = LeaderMessage.leaderInfo(zxid(2, 0), protocolVersion: 0x1_0000)

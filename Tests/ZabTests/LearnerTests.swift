@@ -1,9 +1,11 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import Zab
 
+@Suite(.unit)
 struct LearnerTests {
     private let link = LinkID(1)
 

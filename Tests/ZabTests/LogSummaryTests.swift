@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import Zab
 
 /// Which histories go together.
+@Suite(.unit)
 struct LogSummaryTests {
     /// Epochs 1 (up to 1:9), 3 (nothing in it) and 4.
     private let lineage = lineage((1, 11, .zero), (3, 33, zxid(1, 9)), (4, 44, zxid(1, 9)))

@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import Zab
 
 /// A follower to which observers come, in place of the leader.
+@Suite(.unit)
 struct ObserverMasterTests {
     private let leader = LinkID(1)
     private let observer = LinkID(20)

@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import Zab
 
 /// By the numbers of the pitfalls in `docs/conformance/pitfalls.md`, where no other test has them.
+@Suite(.unit)
 struct PitfallTests {
     /// Server 3, which leads epoch 2 with server 1 on link 10.
     private func leading() -> PeerBench {

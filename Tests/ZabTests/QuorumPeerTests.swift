@@ -1,9 +1,11 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import Zab
 
+@Suite(.unit)
 struct QuorumPeerTests {
     private let me = ServerID(1)
     private let start = Instant(milliseconds: 0)

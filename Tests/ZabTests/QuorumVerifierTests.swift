@@ -1,8 +1,10 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import Zab
 
+@Suite(.unit)
 struct QuorumVerifierTests {
     private func ids(_ numbers: [Int64]) -> [ServerID] { numbers.map { ServerID($0) } }
 

@@ -1,10 +1,12 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import Zab
 
 /// Members that come and go while an ensemble runs: at its leader, and at those that follow.
+@Suite(.unit)
 struct ReconfigurationTests {
     private static let four = [1, 2, 3, 4].map { ServerID($0) }
 
@@ -159,6 +161,7 @@ struct ReconfigurationTests {
 }
 
 /// Joint quorums, against counting by hand: every change of up to five servers.
+@Suite(.unit)
 struct JointQuorumTests {
     @Test func `for any two voter sets, a joint quorum needs a majority of each`() {
         for old in 1..<32 {

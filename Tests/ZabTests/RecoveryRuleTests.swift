@@ -1,10 +1,12 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import Zab
 
 /// The safety rules of docs/protocol.md. Each test replays, from one member's side, the counterexample that the model
 /// in Tests/Protocol finds without the rule.
+@Suite(.unit)
 struct RecoveryRuleTests {
     // MARK: Rule 1: recovering is durable
 

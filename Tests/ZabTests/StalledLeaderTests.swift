@@ -1,9 +1,11 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import Zab
 
 /// Server 1 follows server 3, which keeps sending pings and little else.
+@Suite(.unit)
 struct StalledLeaderTests {
     /// It has acknowledged the leader's history.
     private func synchronized(

@@ -1,9 +1,11 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import Zab
 
+@Suite(.unit)
 struct SyncPlanTests {
     private func zxid(_ epoch: Int64, _ counter: Int64) -> Zxid { Zxid(epoch << 32 | counter) }
 
@@ -178,6 +180,7 @@ struct SyncPlanTests {
     }
 }
 
+@Suite(.unit)
 struct ProposalHistoryTests {
     private func proposal(_ zxid: Int64) -> Proposal {
         Proposal(zxid: Zxid(zxid), bytes: ByteBuffer())

@@ -1,8 +1,10 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import Zab
 
+@Suite(.unit)
 struct TimeoutTests {
     private func settings(tick: Int64, leaderTimeout: Int64 = 1500) -> QuorumSettings {
         var settings = QuorumSettings(

@@ -1,9 +1,10 @@
 import AviaryClient
 import AviaryRecipes
 import AviaryTesting
+import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.sessions, .timeLimit(.minutes(5)))
 struct TreeCacheTests {
     @Test func `a cache loads the existing subtree, and reports each change`() async throws {
         try await withSessions { _, one, other in

@@ -1,9 +1,10 @@
 import AviaryClient
 import AviaryRecipes
 import AviaryTesting
+import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.sessions, .timeLimit(.minutes(5)))
 struct ConfigurationNodeTests {
     private struct Limits: Codable, Hashable {
         var connections: Int

@@ -1,9 +1,10 @@
 import AviaryClient
 import AviaryRecipes
 import AviaryTesting
+import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.sessions, .timeLimit(.minutes(5)))
 struct ReadyConfigurationTests {
     /// Large enough for many transactions; every entry says which configuration it is of.
     private static func entries(_ number: Int, count: Int = 60) -> [String: [UInt8]] {

@@ -4,7 +4,7 @@ import AviaryTesting
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.sessions, .timeLimit(.minutes(5)))
 struct RendezvousTests {
     enum Part: CaseIterable { case client, master, worker }
 

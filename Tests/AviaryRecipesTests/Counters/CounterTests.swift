@@ -1,9 +1,10 @@
 import AviaryClient
 import AviaryRecipes
 import AviaryTesting
+import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.sessions, .timeLimit(.minutes(5)))
 struct CounterTests {
     @Test func `concurrent additions all count, and return distinct sums`() async throws {
         try await withSessions { _, one, other in
@@ -85,11 +86,10 @@ struct CounterTests {
     }
 
     @Test func `a gate passed on one server is closed on the others`() async throws {
-        try await withEnsemble { ensemble in
+        try await TestingEnsemble.withEnsemble { ensemble in
             var passages: [PeriodicGate.Passage] = []
             for member in ensemble.members {
-                try await ZooKeeper.withSession(member.connectString, configuration: .longSession) {
-                    zk in
+                try await ZooKeeper.withSession(member.connectString) { zk in
                     let gate = PeriodicGate(zk, at: "/gate", every: .seconds(3600))
                     passages.append(try await gate.pass())
                 }

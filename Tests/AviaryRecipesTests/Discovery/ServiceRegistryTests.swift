@@ -1,9 +1,10 @@
 import AviaryClient
 import AviaryRecipes
 import AviaryTesting
+import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.sessions, .timeLimit(.minutes(5)))
 struct ServiceRegistryTests {
     @Test func `an instance's JSON matches Curator's byte for byte`() throws {
         var instance = ServiceInstance(

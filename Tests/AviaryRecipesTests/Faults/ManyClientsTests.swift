@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// Many clients of an ensemble whose members fail.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct ManyClientsTests {
     /// Runs `body` in so many sessions at once, and `meanwhile` when all are connected.
     private func withClients(
@@ -17,9 +17,7 @@ struct ManyClientsTests {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for number in 0..<count {
                 group.addTask {
-                    try await ZooKeeper.withSession(
-                        ensemble.connectString, configuration: .longSession
-                    ) { zk in
+                    try await ZooKeeper.withSession(ensemble.connectString) { zk in
                         try await zk.waitUntilConnected()
                         connected.withLock { $0 += 1 }
                         try await body(number, zk)
@@ -28,8 +26,7 @@ struct ManyClientsTests {
             }
             group.addTask {
                 try await eventually("all are connected") { connected.value == count }
-                try await ZooKeeper.withSession(ensemble.connectString, configuration: .longSession)
-                { zk in
+                try await ZooKeeper.withSession(ensemble.connectString) { zk in
                     try await zk.waitUntilConnected()
                     try await meanwhile(zk)
                 }
@@ -52,7 +49,7 @@ struct ManyClientsTests {
     }
 
     @Test func `50 readers get updates in order although a follower dies`() async throws {
-        try await withEnsemble { ensemble in
+        try await TestingEnsemble.withEnsemble { ensemble in
             try await withClients(50, of: ensemble) { _, zk in
                 var last = 0
                 for try await update in ConfigurationNode<Int>(zk, at: "/c", codec: .json).updates {
@@ -73,7 +70,7 @@ struct ManyClientsTests {
     }
 
     @Test func `readers see no partial configuration during leader failovers`() async throws {
-        try await withEnsemble { ensemble in
+        try await TestingEnsemble.withEnsemble { ensemble in
             let path = Path("/app/config")
             try await withClients(6, of: ensemble) { _, zk in
                 for try await snapshot in ReadyConfiguration(zk, at: path).updates {
@@ -103,7 +100,7 @@ struct ManyClientsTests {
     }
 
     @Test func `only members whose sessions expire leave a group`() async throws {
-        try await withEnsemble { ensemble in
+        try await TestingEnsemble.withEnsemble { ensemble in
             let sessions = Kept<[Int: SessionID]>([:])
             let isOver = Kept(false)
             try await withClients(60, of: ensemble) { number, zk in

@@ -5,7 +5,7 @@ import Testing
 
 /// Recipes that threads share much in, on real threads and connections that break. `SimulationTests` are
 /// about all else that recipes promise whatever breaks.
-@Suite(.timeLimit(.minutes(20)))
+@Suite(.sessions, .timeLimit(.minutes(20)))
 struct SeededFaultTests {
     /// What those who hold something see of each other.
     private struct Holders: Sendable {

@@ -1,34 +1,11 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// What recipes promise, in a world where a seed decides everything. It has a process of its own, since
 /// it stands in for clocks and threads.
-@Suite(.serialized) struct SimulationTests {
-    private static let program = Bundle.main.executableURL?.deletingLastPathComponent()
-        .appendingPathComponent("RecipeSimulation")
-
-    /// - Returns: what it printed, and whether nothing was violated.
-    private func simulate(_ words: String...) async throws -> (text: String, isWell: Bool) {
-        let process = Process()
-        process.executableURL = Self.program
-        process.arguments = words
-        let file = FileManager.default.temporaryDirectory
-            .appendingPathComponent("recipes-\(UUID().uuidString)")
-        try Data().write(to: file)
-        defer { try? FileManager.default.removeItem(at: file) }
-        let output = try FileHandle(forWritingTo: file)
-        process.standardOutput = output
-        process.standardError = output
-        // Nothing here waits on a thread that tasks of other tests need.
-        try await withCheckedThrowingContinuation { continuation in
-            process.terminationHandler = { _ in continuation.resume() }
-            do { try process.run() } catch { continuation.resume(throwing: error) }
-        }
-        let text = try String(contentsOf: file, encoding: .utf8)
-        try #require(process.terminationStatus < 2 && process.terminationReason == .exit, "\(text)")
-        return (text, process.terminationStatus == 0)
-    }
-
+@Suite(.long, .serialized)
+struct SimulationTests {
     /// 50 seeds of each recipe, or as many as `AVIARY_SEEDS` says. A seed that fails is printed, and fails again.
     @Test func `recipes keep their guarantees under random faults`() async throws {
         let count = ProcessInfo.processInfo.environment["AVIARY_SEEDS"] ?? "50"
@@ -41,12 +18,6 @@ import Testing
         ] {
             #expect(text.contains(try Regex("[1-9][0-9]* \(fault)")), "no \(fault)")
         }
-    }
-
-    /// The scenarios of `Tests/RecipeSimulation/Scenarios`. A failure names the scenario and its seed.
-    @Test func `timeouts, grace periods and TTLs hold in simulated time`() async throws {
-        let (text, isWell) = try await simulate("--scenarios", "--count", "5")
-        #expect(isWell, "\(text)")
     }
 
     /// In this seed a reader reconnects in each of four read rounds, and the last one sees half a multi.
@@ -78,4 +49,38 @@ import Testing
             recipe, "--mistake", mistake, "--seed", "2", "--count", "500")
         #expect(text.contains(try Regex(words)), "\(text)")
     }
+}
+
+@Suite(.unit)
+struct SimulatedTimeTests {
+    /// The scenarios of `Tests/RecipeSimulation/Scenarios`. A failure names the scenario and its seed.
+    @Test func `timeouts, grace periods and TTLs hold in simulated time`() async throws {
+        let (text, isWell) = try await simulate("--scenarios", "--count", "5")
+        #expect(isWell, "\(text)")
+    }
+}
+
+private let program = Bundle.main.executableURL?.deletingLastPathComponent()
+    .appendingPathComponent("RecipeSimulation")
+
+/// - Returns: what it printed, and whether nothing was violated.
+private func simulate(_ words: String...) async throws -> (text: String, isWell: Bool) {
+    let process = Process()
+    process.executableURL = program
+    process.arguments = words
+    let file = FileManager.default.temporaryDirectory
+        .appendingPathComponent("recipes-\(UUID().uuidString)")
+    try Data().write(to: file)
+    defer { try? FileManager.default.removeItem(at: file) }
+    let output = try FileHandle(forWritingTo: file)
+    process.standardOutput = output
+    process.standardError = output
+    // Nothing here waits on a thread that tasks of other tests need.
+    try await withCheckedThrowingContinuation { continuation in
+        process.terminationHandler = { _ in continuation.resume() }
+        do { try process.run() } catch { continuation.resume(throwing: error) }
+    }
+    let text = try String(contentsOf: file, encoding: .utf8)
+    try #require(process.terminationStatus < 2 && process.terminationReason == .exit, "\(text)")
+    return (text, process.terminationStatus == 0)
 }

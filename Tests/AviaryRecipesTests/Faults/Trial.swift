@@ -78,8 +78,7 @@ struct Trial: Sendable {
         _ body: @escaping @Sendable (ZooKeeper) async throws -> Void
     ) async throws -> Bool {
         do {
-            try await ZooKeeper.withSession(server.connectString, configuration: .longSession) {
-                zk in
+            try await ZooKeeper.withSession(server.connectString) { zk in
                 try await zk.waitUntilConnected()
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     group.addTask {
@@ -123,7 +122,7 @@ struct Trial: Sendable {
 
     /// Nobody has left a node behind.
     func checkThatNothingIsLeft(at path: Path) async throws {
-        try await ZooKeeper.withSession(server.connectString, configuration: .longSession) { zk in
+        try await ZooKeeper.withSession(server.connectString) { zk in
             let left = try await zk.childNames(path)
             #expect(left == [], "seed \(seed)")
         }

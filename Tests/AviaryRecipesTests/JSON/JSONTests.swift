@@ -1,7 +1,9 @@
 import AviaryRecipes
 import Foundation
+import TestSupport
 import Testing
 
+@Suite(.sessions)
 struct JSONTests {
     private struct Everything: Codable, Hashable {
         enum Kind: String, Codable { case big, small }

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// Nobody is left in line who does not wait any more.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct AbandonedWaitTests {
     typealias Recipe =
         @Sendable (ZooKeeper, @escaping @Sendable () async -> Void) async throws -> Void

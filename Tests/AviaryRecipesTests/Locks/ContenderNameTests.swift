@@ -1,9 +1,11 @@
 import AviaryClient
+import TestSupport
 import Testing
 
 @testable import AviaryRecipes
 
 /// Whom a name in a lock's line stands for.
+@Suite(.sessions)
 struct ContenderNameTests {
     @Test(
         arguments: [

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// How a lock goes from its holder to the next in line.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct HandoverTests {
     /// One holds, and another waits as the next.
     private struct Pair {

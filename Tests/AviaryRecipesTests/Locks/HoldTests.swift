@@ -1,9 +1,10 @@
 import AviaryClient
 import AviaryRecipes
+import TestSupport
 import Testing
 
 /// How a hold ends that was not given back. `RecipeSimulation` tests the timing.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct HoldTests {
     /// Runs until it is cancelled.
     private func untilCancelled(_ grant: Grant) async {

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// Who leads, and who is told.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct LeaderLatchTests {
     @Test func `when a leader's session expires, the next has a higher term`() async throws {
         try await LockBench.run { bench in

@@ -27,7 +27,7 @@ struct LockBench {
 
     /// - Parameter timeout: of the session.
     func withSession<Result: Sendable>(
-        timeout: Duration = ClientConfiguration.longSession.sessionTimeout, tap: Wiretap? = nil,
+        timeout: Duration = ClientConfiguration().sessionTimeout, tap: Wiretap? = nil,
         _ body: (ZooKeeper) async throws -> Result
     ) async throws -> Result {
         var configuration = ClientConfiguration()

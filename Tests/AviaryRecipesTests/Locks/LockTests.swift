@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// Whom a lock lets in, and when.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct LockTests {
     @Test func `a lock has one holder at a time, and its tokens increase`() async throws {
         try await LockBench.run { bench in

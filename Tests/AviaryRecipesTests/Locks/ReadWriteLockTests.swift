@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// Who reads and who writes at the same time.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct ReadWriteLockTests {
     /// Holds the lock until it is told to let go.
     private struct Holder {

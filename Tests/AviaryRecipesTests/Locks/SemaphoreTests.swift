@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// How many a semaphore and a set of locks let in.
-@Suite(.serialized)
+@Suite(.sessions, .serialized)
 struct SemaphoreTests {
     private func mostAtOnce(_ semaphores: [Semaphore], _ rounds: Int) async throws -> Int {
         let inside = Kept<(now: Int, most: Int)>((0, 0))

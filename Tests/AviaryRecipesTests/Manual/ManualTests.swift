@@ -1,10 +1,11 @@
 import AviaryClient
 import AviaryTesting
 import Foundation
+import TestSupport
 import Testing
 
 /// The Swift of README.md and docs/*.md. `Scripts/test-docs` compares this folder with the pages.
-@Suite(.timeLimit(.minutes(1)))
+@Suite(.sessions, .timeLimit(.minutes(1)))
 struct ManualTests {
     @Test func `the client page's example runs`() async throws {
         try await TestingServer.withServer { server in

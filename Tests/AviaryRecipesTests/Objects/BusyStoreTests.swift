@@ -3,7 +3,7 @@ import AviaryRecipes
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.sessions, .timeLimit(.minutes(2)))
 struct BusyStoreTests {
     private struct Account: StoredObject {
         var id: Int

@@ -21,7 +21,7 @@ private struct Host: StoredObject, Hashable {
     var ports: [String] = []
 }
 
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.sessions, .timeLimit(.minutes(5)))
 struct ObjectStoreTests {
     private static func store(_ zk: ZooKeeper) -> ObjectStore {
         ObjectStore(

@@ -1,9 +1,10 @@
 import AviaryClient
 import AviaryRecipes
 import AviaryTesting
+import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.sessions, .timeLimit(.minutes(5)))
 struct DistributedQueueTests {
     @Test func `two consumers take each item once, in order`() async throws {
         try await withSessions { _, one, other in

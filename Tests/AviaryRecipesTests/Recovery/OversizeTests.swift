@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// Requests and replies that break the connection each time that they are sent.
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.sessions, .timeLimit(.minutes(2)))
 struct OversizeTests {
     private struct Note: StoredObject {
         var id = "note"
@@ -43,7 +43,7 @@ struct OversizeTests {
         },
     ]
 
-    private var configuration = ClientConfiguration.longSession
+    private var configuration = ClientConfiguration()
 
     init() {
         configuration.backoff = Backoff(initial: .milliseconds(1), maximum: .milliseconds(1))
@@ -123,9 +123,9 @@ struct OversizeTests {
         _ body: (TestingServer, ZooKeeper) async throws -> Void
     ) async throws {
         try await TestingServer.withServer(settings: Self.settings) { server in
-            try await ZooKeeper.withSession(
-                server.connectString, configuration: configuration
-            ) { try await body(server, $0) }
+            try await ZooKeeper.withSession(server.connectString, configuration: configuration) {
+                try await body(server, $0)
+            }
         }
     }
 }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import AviaryRecipes
 
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.sessions, .timeLimit(.minutes(2)))
 struct RetryTests {
     private static let fast = Backoff(initial: .milliseconds(1), maximum: .milliseconds(1))
 
@@ -52,7 +52,7 @@ struct RetryTests {
         try await TestingServer.withServer { server in
             let sessions = Kept<[SessionID]>([])
             try await ZooKeeper.withSessionRenewal(
-                server.connectString, repeatable: true, configuration: .longSession
+                server.connectString, repeatable: true
             ) { zk in
                 try await zk.waitUntilConnected()
                 if leavesNode { try await zk.create("/own", mode: .ephemeral) }
@@ -75,7 +75,7 @@ struct RetryTests {
             for (error, expected) in cases {
                 let runs = Kept(0)
                 let result: Void? = try? await ZooKeeper.withSessionRenewal(
-                    server.connectString, configuration: .longSession
+                    server.connectString
                 ) {
                     zk in
                     try await zk.waitUntilConnected()

@@ -4,7 +4,7 @@ import AviaryTesting
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.sessions, .timeLimit(.minutes(2)))
 struct UnreadableNodeTests {
     /// Denies reading, but lets the test change the ACL again.
     private let unreadable = [ACL([.admin, .create], "world", "anyone")]

@@ -1,9 +1,10 @@
 import AviaryClient
 import AviaryRecipes
 import AviaryTesting
+import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.sessions, .timeLimit(.minutes(5)))
 struct BlockLeasesTests {
     @Test func `unused blocks are leased first, then the earliest released`() async throws {
         try await withSessions { server, one, other in

@@ -2,9 +2,10 @@ import AviaryClient
 import AviaryRecipes
 import AviaryTesting
 import Synchronization
+import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.sessions, .timeLimit(.minutes(5)))
 struct ExclusiveClaimTests {
     private final class Owners: Sendable {
         let now = Atomic(0)

@@ -5,6 +5,7 @@ import Synchronization
 import TestSupport
 import Testing
 
+@Suite(.sessions)
 struct WeightedPlacementTests {
     /// The same numbers in each run.
     private struct Dice: RandomNumberGenerator {
@@ -34,7 +35,7 @@ struct WeightedPlacementTests {
     }
 }
 
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.sessions, .timeLimit(.minutes(5)))
 struct SmallStoresTests {
     @Test func `a status is written only when it changes`() async throws {
         try await withSession { _, zk in
@@ -58,9 +59,9 @@ struct SmallStoresTests {
 
     @Test func `a guard cancels its body when a read-only session is replaced`() async throws {
         let settings = ["readonlymode.enabled": "true"]
-        try await withEnsemble(settings: settings) { ensemble in
+        try await TestingEnsemble.withEnsemble(settings: settings) { ensemble in
             for member in ensemble.members.dropFirst() { await member.stop() }
-            var configuration = ClientConfiguration.longSession
+            var configuration = ClientConfiguration()
             configuration.allowsReadOnly = true
             let servers = ensemble.connectString
             try await ZooKeeper.withSession(servers, configuration: configuration) { zk in

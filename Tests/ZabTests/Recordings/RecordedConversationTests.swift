@@ -17,6 +17,7 @@ import Testing
 ///   a ping says may not differ.
 ///
 /// What differs in a single recording, its row in the table says and why.
+@Suite(.unit)
 struct RecordedConversationTests {
     @Test(arguments: RecordedRole.all)
     func `a peer sends the same packets as the recorded Apache server`(role: RecordedRole) throws {
