@@ -101,8 +101,9 @@ def java_flags():
 def configure_kazoo():
     """Makes TLS the default of each KazooClient that is created while the option is on, also in kazoo's own tests."""
     from kazoo.client import KazooClient
+    from kazoo.handlers import utils
 
-    initialize = KazooClient.__init__
+    initialize, connect = KazooClient.__init__, utils.create_tcp_connection
     files = {"ca": f"{KEYS}/ca.pem", "certfile": f"{KEYS}/client.pem", "keyfile": f"{KEYS}/client.pem"}
 
     @functools.wraps(initialize)
@@ -110,4 +111,8 @@ def configure_kazoo():
         defaults = {"use_ssl": True, **files} if uses_tls() else {}
         initialize(client, *arguments, **(defaults | named))
 
-    KazooClient.__init__ = with_defaults
+    def with_host_name(module, address, hostname=None, **named):
+        """kazoo 2.11 passes the port as the host name of a four letter word, which fails over TLS with any server."""
+        return connect(module, address, address[0] if isinstance(hostname, int) else hostname, **named)
+
+    KazooClient.__init__, utils.create_tcp_connection = with_defaults, with_host_name

@@ -18,6 +18,8 @@ TICK = 'tickTime=2000'
 
 
 class Healthy(unittest.TestCase):
+    # Findings that are not problems.
+    remarks: list[str] = []
 
     def start(self, server: harness.Server) -> harness.Server:
         self.addCleanup(server.stop)
@@ -29,7 +31,7 @@ class Healthy(unittest.TestCase):
         return ensemble.start()
 
     def assert_healthy(self, hosts: str, *options: str) -> None:
-        self.assertEqual([], doctor.findings(hosts, options=options))
+        self.assertEqual(self.remarks, doctor.findings(hosts, options=options))
 
     def assert_healthy_after_restarts(self, ensemble: ensembles.Ensemble) -> None:
         """Of all members, one after the other."""
@@ -121,7 +123,9 @@ class HealthyApache(Healthy):
         self.assert_healthy_under_load(self.ensemble(*[APACHE_39] * 4, observers=(4,)))
 
     def test_a_member_of_apache_that_follows_aviary(self) -> None:
+        self.remarks = ["keeper-extensions: ClickHouse Keeper's extensions are off because of server 1."]
         self.assert_healthy_after_restarts(self.ensemble(APACHE_39, AVIARY, AVIARY))
 
     def test_members_of_aviary_that_follow_and_observe_apache(self) -> None:
+        self.remarks = ["keeper-extensions: ClickHouse Keeper's extensions are off because of server 3."]
         self.assert_healthy_under_load(self.ensemble(AVIARY, AVIARY, APACHE_39, AVIARY, observers=(4,)))

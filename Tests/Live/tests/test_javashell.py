@@ -139,7 +139,8 @@ class JavaShellTests(JavaShellCase):
         self.assert_line('addauth digest alice:secret', '')
         self.assert_matches('setAcl -s PATH world:anyone:r,auth::cdrwa', stat_lines(aclVersion=1, dataVersion=0))
         found = self.run_line('getAcl -s PATH')
-        self.assertRegex(found, r"\A'world,'anyone\n: r\n'digest,'alice:\S{28}\n: cdrwa\n")
+        certificate = "'x509,'CN=alice%2CO=Aviary Test\n: cdrwa\n" if harness.options.uses_tls() else ''
+        self.assertRegex(found, rf"\A'world,'anyone\n: r\n{certificate}'digest,'alice:\S{{28}}\n: cdrwa\n")
         self.assertRegex(found, stat_lines(aclVersion=1) + r'\Z')
         self.assert_line('setAcl -v 0 PATH world:anyone:r', 'version No is not valid : PATH\n')
         self.assert_line('setAcl PATH world:anyone:r', '')
