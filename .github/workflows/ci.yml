@@ -11,8 +11,27 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 jobs:
   check:
+    name: ${{ matrix.run }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        run:
+          - .ci/run
+          - swift build && swift test
+          - Scripts/test --group clients
+          - Scripts/test --group ensembles
+          - Scripts/test --group tls
+          - Scripts/test --group kerberos
+          - Scripts/test --group tools
+          - Scripts/test --group console
+          - Scripts/test --group chart
+          - Scripts/test --group examples
+          - Scripts/test --group manual
+          - Scripts/test --group simulations
+    env:
+      AVIARY_STRICT: "1"
     container:
       image: swift:6.3-bookworm
       # The live tests create network namespaces, and leave orphans for an init process to reap.
@@ -25,10 +44,12 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           micromamba: "true"
-      - run: .ci/run
+          # The first job to finish saves the cache, and plain Swift installs no test dependencies.
+          cache: ${{ !startsWith(matrix.run, 'swift') }}
+      - run: ${{ matrix.run }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: test-logs
+          name: test-logs-${{ strategy.job-index }}
           path: .build/test-logs
           include-hidden-files: true

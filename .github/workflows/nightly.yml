@@ -50,6 +50,7 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           micromamba: "true"
+          cache: ${{ matrix.name == 'full' }}
       - run: ${{ matrix.run }}
         shell: bash
       - if: failure()

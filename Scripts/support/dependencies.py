@@ -21,7 +21,7 @@ TIMEOUT_SECONDS = 900
 PIP = (sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check", "--retries", "2")
 
 # kazoo, the test runner, the browser's driver, and the imports of kazoo's own test suite.
-CLIENTS = ("kazoo==2.11.0", "pytest>=9", "pytest-xdist", "selenium", "pure-sasl", "gevent", "eventlet", "objgraph")
+CLIENTS = ("kazoo==2.11.0", "pytest>=9", "pytest-xdist>=3.8", "selenium", "pure-sasl", "gevent", "eventlet", "objgraph")
 # For kazoo's Kerberos logins. It is compiled against libkrb5-dev, so it may fail by itself.
 KERBEROS = ("pykerberos==1.2.4",)
 

@@ -34,6 +34,11 @@ def pytest_itemcollected(item):
         item.add_marker(name)
 
 
+def pytest_collection_modifyitems(items):
+    """Files with long tests start first, so that no worker is left with one at the end."""
+    items.sort(key=lambda item: not hasattr(item.module, "TIME_LIMIT_SECONDS"))
+
+
 @pytest.fixture(autouse=True, scope="module")
 def isolation(request):
     """Gives each file its own environment and, for root, its own network. Others rely on `harness.free_port`."""

@@ -22,10 +22,17 @@ GROUPS = {
 }
 
 # These depend on default or short timeouts, and so does every class with `has_real_timeouts`.
-TIMED = """bursts examples expiry fault_matrix init large_and_slow large_site locks.Failures long_steps manual.Pages
-    midonet mixed_bulk_load releases.Recordings* service_faults short_campaigns tenants"""
+TIMED = """bursts example_systems examples expiry fault_matrix holders init jobs kazoo.Recipes* kazoo.Sessions
+    large_and_slow large_site locks.Commands locks.Failures long_steps manual.Pages midonet mixed_bulk_load
+    releases.Recordings* service_faults short_campaigns tenants"""
 
-CI = """*"""
+# CI runs everything else. These are expensive variations, most of them with several JVMs.
+NOT_IN_CI = """bench.AgainstApache bench.Workloads c_client_suite certificate_files.Members chains
+    differential.BesideApache.test_random_* doctor.FaultsOf*Apache doctor_healthy.HealthyApache ensemble_mixed.Mixed
+    ensemble_mixed.Replacement example_systems.Secured health histories interop.DataDirectory kazoo.Recipes
+    kazoo_suite.TLS.test_the_rest_* large_site lifecycle.Lifecycle locks.Contention long_steps
+    member_security.Authenticated member_security.Encrypted midonet.ClusterServices operations.Membership
+    recipes.Recipes recovery_tools.FromInit restore.MixedMembers roundtrip.RoundTrip zkcli"""
 
 MARKERS = {
     **dict.fromkeys(GROUPS, "a group of live tests"),
@@ -47,6 +54,6 @@ def markers(file, case, test):
         raise LookupError(f"add {file} to a group in {__file__}")
     if getattr(case, "has_real_timeouts", False) or matches(name, TIMED):
         found.append("timed")
-    if matches(name, CI):
+    if not matches(name, NOT_IN_CI):
         found.append("ci")
     return ["live", *found]

@@ -4,6 +4,9 @@ inputs:
   micromamba:
     description: Whether to install micromamba, which Scripts/test needs to fetch Helm and Kubernetes.
     default: "false"
+  cache:
+    description: Whether to cache the downloads of SwiftPM and of the tests.
+    default: "false"
 runs:
   using: composite
   steps:
@@ -16,3 +19,10 @@ runs:
       uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none
+    - if: inputs.cache == 'true'
+      uses: actions/cache@v4
+      with:
+        path: |
+          ~/.cache/aviary-tests
+          ~/.cache/org.swift.swiftpm
+        key: dependencies-${{ runner.arch }}-${{ hashFiles('Package.swift', 'Scripts/support/*.py') }}

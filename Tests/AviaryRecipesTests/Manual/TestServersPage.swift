@@ -1,15 +1,19 @@
 import AviaryClient
 import AviaryTesting
+import TestSupport
 import Testing
 
-@Test func `the leader's node is gone when its session expires`() async throws {
-    try await TestingServer.withServer { server in
-        try await ZooKeeper.withSession(server.connectString) { zk in
-            try await zk.create("/leader", mode: .ephemeral)
-            try await server.expireSession(zk.sessionID)
-            try await ZooKeeper.withSession(server.connectString) { other in
-                let leader = try await other.exists("/leader")
-                #expect(leader == nil)
+@Suite(.sessions)
+struct TestServersPage {
+    @Test func `the leader's node is gone when its session expires`() async throws {
+        try await TestingServer.withServer { server in
+            try await ZooKeeper.withSession(server.connectString) { zk in
+                try await zk.create("/leader", mode: .ephemeral)
+                try await server.expireSession(zk.sessionID)
+                try await ZooKeeper.withSession(server.connectString) { other in
+                    let leader = try await other.exists("/leader")
+                    #expect(leader == nil)
+                }
             }
         }
     }

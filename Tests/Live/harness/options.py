@@ -44,6 +44,8 @@ def variables(server=None, tls=False, extensions=None):
     if tls:
         # Aviary's commands and RecipePeer read the last two.
         chosen |= {"AVIARY_TEST_TLS": "1", "AVIARY_CA": f"{KEYS}/ca.pem", "AVIARY_CERT": f"{KEYS}/client.pem"}
+        # Otherwise kazoo parses all of the system's CAs for each connection.
+        chosen["SSL_CERT_FILE"] = f"{KEYS}/ca.pem"
     return {name: value for name, value in chosen.items() if value}
 
 
