@@ -48,6 +48,8 @@ private struct Corpus {
     let inputs: [[UInt8]]
     /// A target that finds something stops the process: here is the input that it had.
     private let last: URL
+    /// Kept open, because `Data.write(to:)` would sync the file for each input.
+    private let lastFile: FileHandle
 
     init(_ target: FuzzTarget) throws {
         self.target = target
@@ -59,11 +61,15 @@ private struct Corpus {
             [UInt8](try Data(contentsOf: folder.appending(path: name)))
         }
         last = FileManager.default.temporaryDirectory
-            .appending(path: "aviary-fuzz-\(target.rawValue)-last-input")
+            .appending(path: "aviary-fuzz-\(target.rawValue)-last-input-\(getpid())")
+        try Data().write(to: last)
+        lastFile = try FileHandle(forWritingTo: last)
     }
 
     func run(_ input: [UInt8]) throws {
-        try Data(input).write(to: last)
+        try lastFile.seek(toOffset: 0)
+        try lastFile.write(contentsOf: input)
+        try lastFile.truncate(atOffset: UInt64(input.count))
         target.run(input)
     }
 
