@@ -13,7 +13,9 @@ struct AuditTracker: ~Copyable, Sendable {
     }
 
     /// Audit lines that another member is responsible for, kept until that member has written them.
-    private struct Standby: Sendable {
+    ///
+    /// Not private: Swift 6.3.1 crashes in a debug build on a noncopyable collection of a private type.
+    struct Standby: Sendable {
         let zxid: Zxid
         let writer: Int64
         let isLeaders: Bool

@@ -62,7 +62,8 @@ struct OutstandingChanges: ~Copyable, Sendable {
         }
     }
 
-    private struct Touch: Sendable {
+    /// Not private: Swift 6.3.1 crashes in a debug build on a noncopyable collection of a private type.
+    struct Touch: Sendable {
         let zxid: Zxid
         let slot: UInt32
     }
