@@ -5,7 +5,7 @@ import Testing
 @testable import AviaryClient
 
 /// Sessions against faults of network, clocks and server that follow from a seed.
-@Suite(.long)
+@Suite(.seeded)
 struct SimulationTests {
     /// More with `AVIARY_CLIENT_SEEDS`; a seed that fails is printed, and fails again.
     private static var seeds: ClosedRange<UInt64> {

@@ -2,7 +2,7 @@ import TestSupport
 import Testing
 
 /// Slow, stalling, silent and send-before-read clients of several tenants, against one core.
-@Suite(.long)
+@Suite(.seeded)
 struct FlowSimulationTests {
     private static let seeds: Range<UInt64> = 0..<24
 

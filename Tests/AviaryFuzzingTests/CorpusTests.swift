@@ -23,7 +23,7 @@ struct CorpusTests {
     }
 }
 
-@Suite(.long, .serialized)
+@Suite(.seeded, .serialized)
 struct CorpusMutationTests {
     private static let mutationsPerTarget = 2000
 

@@ -20,4 +20,5 @@ class Layout(unittest.TestCase):
         # A top-level type with a test in it, and the line above it.
         suites = re.compile(r"(?m)^(.*)\n(?:@.* )?(?:final )?(?:struct|class|actor) .*\n(?: .*\n|\n)*? +@Test")
         above = [(file.name, line) for file in files for line in suites.findall(file.read_text())]
-        self.assertEqual([], [name for name, line in above if not re.match(r"@Suite\(\.(unit|sessions|long)", line)])
+        tier = re.compile(r"@Suite\(\.(unit|sessions|seeded|long)\b")
+        self.assertEqual([], [name for name, line in above if not tier.match(line)])

@@ -4,7 +4,7 @@ import Testing
 
 /// What recipes promise, in a world where a seed decides everything. It has a process of its own, since
 /// it stands in for clocks and threads.
-@Suite(.long, .serialized)
+@Suite(.seeded, .serialized)
 struct SimulationTests {
     /// 50 seeds of each recipe, or as many as `AVIARY_SEEDS` says. A seed that fails is printed, and fails again.
     @Test func `recipes keep their guarantees under random faults`() async throws {

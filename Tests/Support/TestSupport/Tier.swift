@@ -44,7 +44,9 @@ extension Trait where Self == Tier {
     package static var unit: Self { Tier(name: "unit") }
     /// Tests with real servers, sockets or timers.
     package static var sessions: Self { Tier(name: "sessions", width: 8) }
-    /// Searches through many seeds, which need an optimized build.
+    /// Searches through many seeds that take seconds in an optimized build.
+    package static var seeded: Self { Tier(name: "seeded") }
+    /// Searches that take minutes.
     package static var long: Self { Tier(name: "long") }
 }
 
