@@ -33,7 +33,7 @@ func tests(_ name: String, of programs: [Target.Dependency]) -> Target {
     .testTarget(
         name: name, dependencies: ["Shared", client, recipes, testing] + programs,
         path: "Tests/" + name,
-        swiftSettings: settings + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])])
+        swiftSettings: settings)
 }
 
 let package = Package(
@@ -95,6 +95,16 @@ let package = Package(
         tests("IndexerTests", of: ["Indexer", "Daemons", "Programs"]),
     ]
 )
+
+// No benchmark measures these, and without optimization they compile in a third of the time.
+let unoptimized = [
+    "Broker", "Fetcher", "Indexer", "Gateway", "KeyStore", "MasterWorker", "MetadataServers",
+    "NameServer", "PIDFile", "Programs",
+]
+for target in package.targets where target.isTest || unoptimized.contains(target.name) {
+    target.swiftSettings?.append(
+        .unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"], .when(configuration: .release)))
+}
 
 // Set by Aviary's .ci/run: see the main package.
 if Context.environment["AVIARY_STRICT"] != nil {
