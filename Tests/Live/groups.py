@@ -23,7 +23,7 @@ GROUPS = {
 
 # These depend on default or short timeouts, and so does every class with `has_real_timeouts`.
 TIMED = """bursts example_systems examples expiry fault_matrix holders init jobs kazoo.Recipes* kazoo.Sessions
-    large_and_slow large_site locks.Commands locks.Failures long_steps manual.Pages midonet mixed_bulk_load
+    kazoo_suite large_and_slow large_site locks.Commands locks.Failures long_steps manual.Pages midonet mixed_bulk_load
     releases.Recordings* service_faults short_campaigns tenants"""
 
 # CI runs everything else. These are expensive variations, most of them with several JVMs.
