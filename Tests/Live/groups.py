@@ -22,9 +22,9 @@ GROUPS = {
 }
 
 # These depend on default or short timeouts, and so does every class with `has_real_timeouts`.
-TIMED = """bursts example_systems examples expiry fault_matrix holders init jobs kazoo.Recipes* kazoo.Sessions
-    kazoo_suite large_and_slow large_site locks.Commands locks.Failures long_steps manual.Pages midonet mixed_bulk_load
-    releases.Recordings* service_faults short_campaigns tenants"""
+TIMED = """bursts doctor_healthy.HealthyAviary example_systems examples expiry fault_matrix holders init jobs
+    kazoo.Recipes* kazoo.Sessions kazoo_suite large_and_slow large_site locks.Commands locks.Failures long_steps
+    manual.Pages midonet mixed_bulk_load releases.Recordings* service_faults short_campaigns tenants"""
 
 # CI runs everything else. These are expensive variations, most of them with several JVMs.
 NOT_IN_CI = """bench.AgainstApache bench.Workloads c_client_suite certificate_files.Members chains

@@ -19,13 +19,13 @@ DEBIAN_JARS = f'/usr/share/java/slf4j-nop.jar:{harness.JARS.split(":")[1]}:{harn
 class SecureServer(harness.Server):
     """A server with a second port, for TLS, and the fixtures' keys unless `settings` name others."""
 
-    def __init__(self, settings=(), template=None):
+    def __init__(self, settings=(), template=None, directory=None):
         self.secure_port = harness.free_port()
         self.secure_hosts = f'{LOOPBACK}:{self.secure_port}'
         given = {line.partition('=')[0] for line in settings}
         own = (*options.tls_settings(self.secure_port), harness.NETTY_FACTORY)
         super().__init__((*settings, *(line for line in own if line.partition('=')[0] not in given)),
-                         harness.with_netty(template or harness.server_template()))
+                         harness.with_netty(template or harness.server_template()), directory)
 
     def answers(self):
         """Whether both ports are open. The one for TLS costs Apache much more, and is asked last."""

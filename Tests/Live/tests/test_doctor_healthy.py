@@ -15,6 +15,8 @@ from harness.tls import KEYS, SecureServer
 PIPELINED = 10
 # A busy machine that keeps a server waiting for a shorter tick would be worth a finding.
 TICK = 'tickTime=2000'
+# In memory, preallocating the default 64 MiB takes CPU time, which would count as a slow first fsync.
+SMALL_LOG = 'preAllocSize=256'
 
 
 class Healthy(unittest.TestCase):
@@ -73,12 +75,12 @@ class HealthyAviary(Healthy):
 
     def test_a_server_that_is_alone(self) -> None:
         directory = doctor.directory_in_memory(self.addCleanup)
-        self.assert_healthy(self.start(harness.Server(directory=directory)).hosts)
+        self.assert_healthy(self.start(harness.Server([SMALL_LOG], directory=directory)).hosts)
 
     def test_a_server_without_a_whitelist_is_examined_completely_from_its_own_machine(self) -> None:
         with private_network.private_network():
             directory = doctor.directory_in_memory(self.addCleanup)
-            server = harness.Server(['clientPortAddress=0.0.0.0'], directory=directory)
+            server = harness.Server(['clientPortAddress=0.0.0.0', SMALL_LOG], directory=directory)
             written = server.configuration.read_text()
             server.configuration.write_text(re.sub(r'4lw.*\n', '', written))
             self.start(server)
@@ -91,7 +93,7 @@ class HealthyAviary(Healthy):
             self.assertIn('not in the whitelist', rawclient.ask(server.restart().address, 'diagmntr'))
 
     def test_a_server_with_tls(self) -> None:
-        server = self.start(SecureServer())
+        server = self.start(SecureServer([SMALL_LOG], directory=doctor.directory_in_memory(self.addCleanup)))
         tls = ('--ca', f'{KEYS}/ca.pem', '--cert', f'{KEYS}/client.pem')
         subprocess.run([doctor.PROGRAM, 'shell', '-server', server.secure_hosts, *tls, 'setAcl', '/', 'auth::cdrwa'],
                        check=True, capture_output=True, timeout=doctor.LONGEST_SECONDS)
@@ -113,7 +115,7 @@ class HealthyApache(Healthy):
     def test_a_server_that_is_asked_for_the_first_time(self) -> None:
         """It allows only the word srvr, as it does by default."""
         directory = doctor.directory_in_memory(self.addCleanup)
-        server = harness.Server(['4lw.commands.whitelist=srvr'], ensembles.APACHE_39_COMMAND, directory)
+        server = harness.Server(['4lw.commands.whitelist=srvr', SMALL_LOG], ensembles.APACHE_39_COMMAND, directory)
         self.assert_healthy(self.start(server).hosts)
 
     def test_three_members_that_were_restarted_in_turn(self) -> None:
