@@ -13,7 +13,7 @@ bool isChanged;                 /* NEW_LIST has been committed */
 /* One leader: no two candidates ever get enough promises for the same epoch of this ensemble's history.
    A history ends if no voter has a trace of it. */
 inline checkOneLeader(l) {
-    when(basis[l] == everyVoter && areAllNew(l), ledEpochs = 0);
+    when(basis[l] == bootstrap && !byClock[l], ledEpochs = 0);
     if
     :: leaderId[l] == NATIVE ->
         when(has(ledEpochs, epoch[l]),

@@ -30,6 +30,7 @@ inline introduce(m, l) {
         add(came[l], m);
         put(recovering[l], m, condition(m) != COMPLETE); put(damaged[l], m, condition(m) == DAMAGED);
         put(newcomers[l], m, isNew(m)); put(informed[l], m, !missedChange(m));
+        edited(put(differing[l], m, leaderList[m] && leaderList[m] != oldVoters[l]));
 #ifdef FOREIGN
         put(natives[l], m, reportedId(m) == NATIVE); put(aliens[l], m, reportedId(m) == ALIEN);
         put(unused[l], m, log[m] == 0);
@@ -65,8 +66,12 @@ inline connect(l) {
                             (stage[l] == GATHERING -> mayRise(accepted[me]) : mayFollow(me, l))))
 
 inline endGathering() {
-    basis[me] = bestBasis(me);
-    when(needsClock(me, basis[me]), epoch[me] = newestEpoch + JUMP + 1; byClock[me] = true);
+    basis[me] = basisOf(me, came[me]);
+    needsRecovering[me] = !hasCompleteQuorum(me, came[me]); byClock[me] = needsClock(me);
+#ifndef WITHOUT_CLOCK
+    when(byClock[me], epoch[me] = newestEpoch + JUMP + 1);
+#endif
+    edited(lastChosen[list[me]] = max(lastChosen[list[me]], epoch[me]));
     newestEpoch = max(newestEpoch, epoch[me]);
     stage[me] = INVITING; phase[me] = INVITED;
 #ifdef FOREIGN
@@ -80,9 +85,7 @@ inline endGathering() {
 /* LEADERINFO, and the ping of rule 4, which the learners that have gone do not answer. */
 inline invite() {
     phase[me] = INVITED; confirmers[me] = 0;
-#ifndef WITHOUT_RULE_4
-    for (n : 0 .. MEMBERS - 1) { when(leader[n] != boss, remove(promised[boss], n)) }
-#endif
+    for (n : 0 .. MEMBERS - 1) { when(pingsFor(me) && leader[n] != boss, remove(promised[boss], n)) }
     printf("#%d invites #%d\n", boss, me)
 }
 
@@ -110,7 +113,7 @@ inline endInviting() {
     printf("#%d leads epoch %d\n", me, epoch[me]);
     checkOneLeader(me);
     stage[me] = SYNCHRONIZING; phase[me] = COPYING;
-    basis[me] = 0; byClock[me] = false; promised[me] = 0; behind[me] = 0
+    basis[me] = 0; byClock[me] = false; needsRecovering[me] = false; promised[me] = 0; behind[me] = 0
 }
 
 /* Synchronizing and broadcasting */
@@ -135,7 +138,7 @@ inline append() {
 
 /* The learner stores currentEpoch, and acknowledges NEWLEADER. Its marker may outlast both. */
 inline enter() {
-    current[me] = epoch[boss]; phase[me] = ENTERED;
+    current[me] = epoch[boss]; phase[me] = ENTERED; edited(leaderList[me] = oldVoters[boss]);
     when(stage[boss] == SYNCHRONIZING, add(entered[boss], me));
     acknowledge();
     printf("#%d enters epoch %d\n", me, current[me])
@@ -171,6 +174,7 @@ inline tally(l) {
     }
     recovering[l] = recovering[l] & came[l]; damaged[l] = damaged[l] & came[l]; newcomers[l] = newcomers[l] & came[l];
     informed[l] = informed[l] & came[l]; ahead[l] = ahead[l] & promised[l];
+    edited(differing[l] = differing[l] & came[l]);
 #ifdef FOREIGN
     natives[l] = natives[l] & came[l]; aliens[l] = aliens[l] & came[l]; unused[l] = unused[l] & came[l];
 #endif
@@ -193,7 +197,7 @@ inline tally(l) {
             if
             :: leader[n] == l && phase[n] == INTRODUCED && condition(n) != COMPLETE ->
                 confirmers[n] = confirmers[n] | followers;
-                when(isQuorum(l, confirmers[n]), confirmers[n] = EVERYONE)
+                when(confirms(l, n), confirmers[n] = EVERYONE)
             :: else
             fi
         }
@@ -210,8 +214,8 @@ inline stop() {
     }
     for (w : 1 .. LAST_WRITE) { when(has(history[me] & ~committed[me], w), ackers[w] = 0) }
     stage[me] = 0; epoch[me] = 0; basis[me] = 0; byClock[me] = false; history[me] = 0; committed[me] = 0;
-    leaderId[me] = 0; activeList[me] = 0; oldVoters[me] = 0; newVoters[me] = 0;
-    came[me] = 0; recovering[me] = 0; damaged[me] = 0; newcomers[me] = 0; informed[me] = 0;
+    leaderId[me] = 0; activeList[me] = 0; oldVoters[me] = 0; newVoters[me] = 0; needsRecovering[me] = false;
+    came[me] = 0; recovering[me] = 0; damaged[me] = 0; newcomers[me] = 0; informed[me] = 0; edited(differing[me] = 0);
 #ifdef FOREIGN
     natives[me] = 0; aliens[me] = 0; unused[me] = 0; idRank[me] = 0;
 #endif
@@ -222,7 +226,12 @@ inline countLoss() { losses = (LOSSES == ANY -> 1 : losses + 1) }
 
 inline loseDisk() {
     countLoss(); loss[me] = EMPTY; marker[me] = false; note(served[me] = false; seen[me] = false);
-    log[me] = 0; oldFiles[me] = 0; current[me] = 0; accepted[me] = 0; id[me] = 0; list[me] = 0
+    log[me] = 0; oldFiles[me] = 0; current[me] = 0; accepted[me] = 0; id[me] = 0;
+#ifdef EDITED_LIST
+    leaderList[me] = 0
+#else
+    list[me] = 0
+#endif
 }
 
 /* The member sets its files aside, and loses its position. Its member list survives. */
@@ -252,6 +261,11 @@ inline findDamage() {
 #define needsMarker false
 #else
 #define needsMarker (!marker[me] && condition(me) != COMPLETE)
+#endif
+#ifdef WITHOUT_RULE_1_ENTRY
+#define hasRecovered (phase[me] >= COPYING)
+#else
+#define hasRecovered (phase[me] == ENTERED)
 #endif
 #define mayStore (phase[me] == PROMISED && stage[boss] >= SYNCHRONIZING || phase[me] == COPYING && boss == me)
 #ifdef FOREIGN
@@ -284,13 +298,13 @@ end:
             replaceLog(committed[boss]) }
         :: d_step { phase[me] >= COPYING && log[me] != history[boss] -> append() }
         :: d_step { phase[me] == COPYING && log[me] == history[boss] && hasId -> enter() }
-        :: d_step { phase[me] == ENTERED && loss[me] != COMPLETE -> removeMarker() }
+        :: d_step { hasRecovered && loss[me] != COMPLETE -> removeMarker() }
 
         /* As a leader */
-        :: d_step { stage[me] == GATHERING && bestBasis(me) && assumptionsHold(me, came[me]) &&
-            (mayRise(newestEpoch) || !needsClock(me, bestBasis(me))) -> endGathering() }
-        :: d_step { stage[me] == INVITING && has(promised[me], me) && hasBasis(me, basis[me], counted(me)) &&
-            !missesClock(me) && assumptionsHold(me, promised[me]) -> endInviting() }
+        :: d_step { stage[me] == GATHERING && basisOf(me, came[me]) && assumptionsHold(me, came[me]) &&
+            (mayRise(newestEpoch) || !needsClock(me)) -> endGathering() }
+        :: d_step { stage[me] == INVITING && has(promised[me], me) && hasBasis(me, counted(me)) &&
+            assumptionsHold(me, promised[me]) -> endInviting() }
         :: d_step { mayPropose -> propose() }
 
         /* Notes. The commit point is not fsynced, so a crash may lose it. */
@@ -316,6 +330,11 @@ end:
             list[me] = activeList[boss]; printf("#%d stores its leader's list\n", me) }
         :: pickPeer(mayAdopt);
             d_step { list[me] = list[peer]; printf("#%d adopts the list of #%d\n", me, peer); checkList(me) }
+#endif
+
+#ifdef EDITED_LIST
+        :: d_step { boss == NOBODY && has(CANDIDATES & EDITED_LIST, me) && !list[me] ->
+            list[me] = 1; printf("#%d gets the new list in its zoo.cfg\n", me) }
 #endif
 
         /* Faults */
@@ -361,6 +380,7 @@ init {
             for (n : 0 .. MEMBERS - 1) {
                 loss[n] = COMPLETE; log[n] = FIRST_LOG; accepted[n] = 1; current[n] = 1;
                 leader[n] = 0; phase[n] = ENTERED; note(served[n] = !FIRST_LOG);
+                edited(leaderList[n] = OLD_LIST; list[n] = !has(OLD_LIST, n));
 #ifdef FOREIGN
                 id[n] = NATIVE
 #endif

@@ -1,6 +1,13 @@
-/* The safety rules and the assumptions of docs/protocol.md. Each WITHOUT_ switch removes a rule, or a part of one. */
+/* The safety rules and the assumptions of docs/protocol.md. Each WITHOUT_ switch removes a rule, or weakens it. */
 
-#define isMajority(set, all) (2 * size((set) & (all)) > size(all))
+#if HEAVY
+#define weight(set) (size(set) + size((set) & HEAVY))
+#elif GROUP
+#define weight(set) (size((set) & ~GROUP) + (2 * size((set) & GROUP) > size(GROUP)))
+#else
+#define weight(set) size(set)
+#endif
+#define isMajority(set, all) (2 * weight((set) & (all)) > weight(all))
 #ifdef NEW_LIST
 #define isQuorum(l, set) (isMajority(set, oldVoters[l]) && isMajority(set, newVoters[l]))
 /* A write from before the proposed list needs only the old voters. */
@@ -95,45 +102,52 @@
 #define drawnId(l) NATIVE
 #endif
 
-/* Rule 7: damage blocks a lossy election. A quorum of either list may have acknowledged writes on its own. */
-#if defined(NEW_LIST) && !defined(WITHOUT_RULE_7_EITHER_LIST)
-#define isLossy(l) (isMajority(recovering[l], oldVoters[l]) || isMajority(recovering[l], newVoters[l]))
+/* Rule 2: an epoch needs a basis. A quorum of either list may have acknowledged writes on its own, and so may one of
+   an earlier leader's list while files are being edited. */
+#define hasCompleteQuorum(l, set) isQuorum(l, (set) & ~recoveringIn(l, set))
+#ifdef WITHOUT_RULE_2_ABSENT
+#define unknown(l, set) recoveringIn(l, set)
 #else
-#define isLossy(l) isQuorum(l, recoveringIn(l, came[l]))
+#define unknown(l, set) (~(set) | recoveringIn(l, set))
 #endif
-#ifdef WITHOUT_RULE_7
-#define damageBlocks(l) false
+#if defined(NEW_LIST) && !defined(WITHOUT_RULE_2_EITHER_LIST)
+#define mayMissWrites(l, set) (isMajority(unknown(l, set), oldVoters[l]) || isMajority(unknown(l, set), newVoters[l]))
+#elif defined(EDITED_LIST) && !defined(WITHOUT_RULE_2_LEADER_LIST)
+#define mayMissWrites(l, set) (isQuorum(l, unknown(l, set)) || !hasCompleteQuorum(l, set) && \
+    (set) & voters(l) & differing[l] && isMajority(unknown(l, set) | ~voters(l), votersOf(!list[l])))
 #else
-#define damageBlocks(l) (damaged[l] & voters(l) && isLossy(l))
+#define mayMissWrites(l, set) isQuorum(l, unknown(l, set))
 #endif
-
-/* Rule 2: an epoch needs a basis. */
 #ifdef WITHOUT_RULE_2
 #define hasQuorum(l, set) isQuorum(l, set)
 #else
-#define hasQuorum(l, set) isQuorum(l, (set) & ~recoveringIn(l, set))
+#define hasQuorum(l, set) (isQuorum(l, set) && !mayMissWrites(l, set))
 #endif
-#define hasEveryVoter(l, set) ((voters(l) & ~(set)) == 0 && !damageBlocks(l))
-#define hasFounders(l, set) (isQuorum(l, (set) & newcomers[l]) && ((set) & voters(l) & ~newcomers[l]) == 0)
-#define bestBasis(l) \
-    (hasQuorum(l, came[l]) -> quorum : \
-    (hasEveryVoter(l, came[l]) -> everyVoter : (hasFounders(l, came[l]) -> founding : 0)))
-#define hasBasis(l, kind, set) \
-    (kind != everyVoter && hasQuorum(l, set) || kind != quorum && hasEveryVoter(l, set) || \
-    kind == founding && hasFounders(l, set))
+#define hasEveryVoter(l, set) ((voters(l) & ~(set)) == 0)
+#define hasFounders(l, set) (isQuorum(l, set) && ((set) & voters(l) & ~newcomers[l]) == 0)
+#define basisOf(l, set) (hasQuorum(l, set) -> quorum : \
+    (hasFounders(l, set) -> bootstrap : (hasEveryVoter(l, set) && !damageBlocks(l) -> bestSurvivor : 0)))
+
+/* Rule 7: damage blocks a lossy election. */
+#if defined(WITHOUT_RULE_7)
+#define damageBlocks(l) false
+#elif defined(WITHOUT_RULE_7_MINORITY)
+#define damageBlocks(l) isQuorum(l, damaged[l])
+#else
+#define damageBlocks(l) (damaged[l] & voters(l))
+#endif
 
 /* The clock gives an epoch above all earlier ones. If every voter is new, a new history begins without it. */
 #define areAllNew(l) ((voters(l) & ~newcomers[l]) == 0)
-#ifdef WITHOUT_CLOCK
-#define needsClock(l, kind) false
-#else
-#define needsClock(l, kind) (kind == founding || kind == everyVoter && isLossy(l) && !areAllNew(l))
-#endif
-/* Learners may come back without their disks after the epoch was chosen. */
+#define needsClock(l) (!hasQuorum(l, came[l]) && !areAllNew(l))
+
+/* Learners may come back without their disks after the epoch was chosen. Only an epoch from the clock suits a weaker
+   basis than the one that it was chosen for. */
 #ifdef WITHOUT_RULE_2_CLOCK
-#define missesClock(l) false
+#define hasBasis(l, set) basisOf(l, set)
 #else
-#define missesClock(l) (needsClock(l, basis[l]) && !byClock[l])
+#define hasBasis(l, set) (basis[l] == bootstrap && byClock[l] -> basisOf(l, set) : \
+    hasQuorum(l, set) || hasEveryVoter(l, set) && basisOf(l, set) == basis[l])
 #endif
 
 /* Rule 3: recovery needs a confirmed leader. */
@@ -142,14 +156,22 @@
 #else
 #define isConfirmed(l, m) (confirmers[m] == EVERYONE)
 #endif
-#ifdef WITHOUT_RULE_2
-#define invitesAll(l) (stage[l] == INVITING)
+#ifdef WITHOUT_RULE_3_OTHERS
+#define confirms(l, m) isQuorum(l, confirmers[m] | 1 << m)
 #else
-#define invitesAll(l) (stage[l] == INVITING && basis[l] != quorum)
+#define confirms(l, m) isQuorum(l, confirmers[m])
 #endif
+#define invitesAll(l) (stage[l] == INVITING && needsRecovering[l])
 #define mayInvite(l, m) (stage[l] >= INVITING && (condition(m) == COMPLETE || invitesAll(l) || isConfirmed(l, m)))
 
-/* Rule 4, that promises count together, is in `invite`. */
+/* Rule 4: promises count together, so inviting a learner pings those that were invited before. */
+#if defined(WITHOUT_RULE_4)
+#define pingsFor(m) false
+#elif defined(WITHOUT_RULE_4_COMPLETE)
+#define pingsFor(m) (condition(m) != COMPLETE)
+#else
+#define pingsFor(m) true
+#endif
 
 /* Rule 5: a promise is fresh, and a member follows no leader of an earlier epoch. */
 #ifdef WITHOUT_RULE_5
@@ -163,10 +185,12 @@
 #define mayFollow(m, l) (accepted[m] <= epoch[l])
 #endif
 
-/* Rule 6: the leader has the best log. A member without data has no rank, and an equal log is never ahead. */
-#define rank(m) (hasData(m) -> max(current[m], epochOf[last(log[m])]) * 256 + zxid(last(log[m])) : 0)
-#ifdef WITHOUT_RULE_6
+/* Rule 6: the leader has the best log. The first epoch gives no rank without data, and an equal log is never ahead. */
+#define rank(m) (hasData(m) || current[m] > 1 -> max(current[m], epochOf[last(log[m])]) * 256 + zxid(last(log[m])) : 0)
+#if defined(WITHOUT_RULE_6)
 #define outranks(m, l) false
+#elif defined(WITHOUT_RULE_6_ZXID)
+#define outranks(m, l) (log[m] != log[l] && rank(m) / 256 > rank(l) / 256)
 #else
 #define outranks(m, l) (log[m] != log[l] && rank(m) > rank(l))
 #endif
@@ -180,20 +204,21 @@
 #endif
 
 /* The assumptions. The search leaves out a run only where a candidate would end gathering or inviting against one
-   of the first two.
+   of those below.
    "Damage leaves a trace" is in the faults: none of them rolls a disk back, and damage spares the history id unless
    WITHOUT_ASSUMPTION_ID is set. There are no Apache members. */
 #define forAll(set, test) ((!has(set, 0) || test(0)) && (!has(set, 1) || test(1 % MEMBERS)) && \
     (!has(set, 2) || test(2 % MEMBERS)) && (!has(set, 3) || test(3 % MEMBERS)) && (!has(set, 4) || test(4 % MEMBERS)))
 
-/* Founding: the absent voters have no data, and none of them is serving. Once a disk has been lost, and a promise with
+/* Bootstrap: the absent voters have no data, and none of them is serving. Once a disk has been lost, and a promise with
    it, none of them has got to a later epoch either. Nothing is assumed for a candidate that has seen data. */
 #define isLater(m) (stage[me] == INVITING && max(epoch[m], accepted[m]) > epoch[me])
 #define isUnused(m) (isEmpty(m) && stage[m] != BROADCASTING && !(losses && isLater(m)))
 #ifdef WITHOUT_ASSUMPTION_FOUNDING
 #define foundsOverData(l, set) false
 #else
-#define foundsOverData(l, set) (!hasQuorum(l, set) && !hasSeenData(l) && !forAll(voters(l) & ~(set), isUnused))
+#define foundsOverData(l, set) \
+    (basisOf(l, set) == bootstrap && !hasSeenData(l) && !forAll(voters(l) & ~(set), isUnused))
 #endif
 
 /* A member list survives: it does not happen that a quorum of an outdated list lose their disks, and its other voters
@@ -205,9 +230,16 @@
 #endif
 #if defined(NEW_LIST) && !defined(WITHOUT_ASSUMPTION_LIST)
 #define isOutdated(l) (voters(l) == OLD_LIST && (isChanged || areAllNew(l) && !forAll(EVERYONE, missedChange)))
-#define revivesOldList(l) (isOutdated(l) && isLossy(l) && (informed[l] & OLD_LIST) == 0)
+#define revivesOldList(l) (isOutdated(l) && isQuorum(l, recovering[l]) && (informed[l] & OLD_LIST) == 0)
 #else
 #define revivesOldList(l) false
 #endif
 
-#define assumptionsHold(l, set) (!foundsOverData(l, set) && !revivesOldList(l))
+/* Edited lists: a candidate that needs recovering voters has not missed an epoch under the other list. */
+#if defined(EDITED_LIST) && !defined(WITHOUT_ASSUMPTION_EDIT)
+#define missedOtherList(l, set) (!hasCompleteQuorum(l, set) && lastChosen[!list[l]] > current[l])
+#else
+#define missedOtherList(l, set) false
+#endif
+
+#define assumptionsHold(l, set) (!foundsOverData(l, set) && !revivesOldList(l) && !missedOtherList(l, set))

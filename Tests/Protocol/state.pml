@@ -18,6 +18,9 @@
    UNUSED        the ensemble serves at the start, but has no transaction yet
    NOTES         a member without transactions notes that it has served, or that it has seen a server with data
    NEW_LIST      the voters after a reconfiguration, which counts as one of the writes
+   EDITED_LIST   the voters that an operator writes into the members' files, one at a time
+   HEAVY         the members with a weight of 2
+   GROUP         the members that form one group; each other member is a group of its own
    FOREIGN       one disk may be swapped for that of another ensemble, which has reached this epoch
    FOREIGN_EMPTY that disk has no transaction
    FOREIGN_LIST  the voters in the member list on that disk
@@ -47,6 +50,12 @@
 #endif
 #ifndef STEADY
 #define STEADY 0
+#endif
+#ifndef HEAVY
+#define HEAVY 0
+#endif
+#ifndef GROUP
+#define GROUP 0
 #endif
 #ifndef OLD_LIST
 #define OLD_LIST EVERYONE
@@ -98,7 +107,7 @@
 #define COPYING 4
 #define ENTERED 5
 
-mtype = { quorum, everyVoter, founding };
+mtype = { quorum, bootstrap, bestSurvivor };
 
 /* A member's disk */
 byte log[MEMBERS], accepted[MEMBERS], current[MEMBERS], id[MEMBERS];
@@ -106,6 +115,15 @@ byte list[MEMBERS];           /* the write that made its committed member list; 
 bool marker[MEMBERS];         /* the file `recovering` or `repairing` */
 byte loss[MEMBERS] = EMPTY;   /* what it has yet to recover from */
 byte oldFiles[MEMBERS];       /* the writes in its damaged files */
+
+#ifdef EDITED_LIST
+byte leaderList[MEMBERS];     /* the voters of its last leader. `list` is 1 once its zoo.cfg has been edited */
+byte differing[MEMBERS];      /* as a leader: who came with another `leaderList` than its own voters */
+byte lastChosen[2];           /* the last epoch that was chosen under each list; only an assumption reads this */
+#define edited(assignment) assignment
+#else
+#define edited(assignment) skip
+#endif
 
 #ifdef NOTES
 bool served[MEMBERS];         /* the commit point, which matters only beside an empty log */
@@ -127,6 +145,7 @@ byte confirmers[MEMBERS];     /* who has answered its leader's pings since it co
 byte stage[MEMBERS], epoch[MEMBERS], leaderId[MEMBERS];
 mtype basis[MEMBERS];
 bool byClock[MEMBERS];                       /* its epoch comes from the clock */
+bool needsRecovering[MEMBERS];               /* the complete voters that had come were not a quorum */
 byte history[MEMBERS];                       /* its own disk may lag behind this */
 byte committed[MEMBERS];                     /* includes the log that it began with */
 byte activeList[MEMBERS];                    /* like `list` */
@@ -178,6 +197,11 @@ inline clearScratch() { peer = 0; n = 0; w = 0; each = 0; followers = 0; held = 
 #define isNewer(a, b) (zxid(a) > zxid(b))
 #define knownVoters(m) (votersOf(list[m]) | (log[m] & changes -> NEW_LIST : 0))
 #define nextVoters(l) (history[l] & changes -> NEW_LIST : oldVoters[l])
+#elif defined(EDITED_LIST)
+#define votersOf(isEdited) (isEdited -> EDITED_LIST : OLD_LIST)
+#define isNewer(a, b) false
+#define knownVoters(m) votersOf(list[m])
+#define nextVoters(l) oldVoters[l]
 #elif defined(FOREIGN_LIST)
 #define votersOf(write) (write -> FOREIGN_LIST : OLD_LIST)
 #define isNewer(a, b) (a > b)

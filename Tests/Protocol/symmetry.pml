@@ -22,13 +22,15 @@ hidden byte pass, a, b;
 #define isAlikeIn(set) (has(set, a) == has(set, b))
 #if defined(NEW_LIST)
 #define OTHER_LIST NEW_LIST
+#elif defined(EDITED_LIST)
+#define OTHER_LIST EDITED_LIST
 #elif defined(FOREIGN_LIST)
 #define OTHER_LIST FOREIGN_LIST
 #else
 #define OTHER_LIST OLD_LIST
 #endif
 #define areAlike (isAlikeIn(CANDIDATES) && isAlikeIn(VICTIMS) && isAlikeIn(STEADY) && \
-    isAlikeIn(OLD_LIST) && isAlikeIn(OTHER_LIST))
+    isAlikeIn(OLD_LIST) && isAlikeIn(OTHER_LIST) && isAlikeIn(HEAVY) && isAlikeIn(GROUP))
 
 inline exchangeMembers() {
     exchange(key); exchange(log); exchange(accepted); exchange(current); exchange(id); exchange(list); exchange(marker);
@@ -36,7 +38,8 @@ inline exchangeMembers() {
     exchange(epoch); exchange(leaderId); exchange(basis); exchange(history); exchange(committed);
     exchange(activeList); exchange(oldVoters); exchange(newVoters); exchange(came); exchange(recovering);
     exchange(damaged); exchange(newcomers); exchange(promised); exchange(ahead); exchange(behind);
-    exchange(entered); exchange(byClock); exchange(informed);
+    exchange(entered); exchange(byClock); exchange(informed); exchange(needsRecovering);
+    edited(exchange(leaderList); exchange(differing));
     note(exchange(served); exchange(seen));
 #ifdef FOREIGN
     exchange(natives); exchange(aliens); exchange(unused); exchange(idRank);
@@ -45,7 +48,7 @@ inline exchangeMembers() {
     for (n : 0 .. MEMBERS - 1) {
         rename(leader[n]); exchangeIn(confirmers[n]); exchangeIn(came[n]); exchangeIn(recovering[n]);
         exchangeIn(damaged[n]); exchangeIn(newcomers[n]); exchangeIn(promised[n]); exchangeIn(ahead[n]);
-        exchangeIn(behind[n]); exchangeIn(entered[n]); exchangeIn(informed[n])
+        exchangeIn(behind[n]); exchangeIn(entered[n]); exchangeIn(informed[n]); edited(exchangeIn(differing[n]))
     }
     for (w : 1 .. LAST_WRITE) { exchangeIn(ackers[w]) }
     rename(busy);
