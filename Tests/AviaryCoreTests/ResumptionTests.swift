@@ -29,6 +29,23 @@ struct ResumptionTests {
         #expect(client.replies().map(\.error) == [-110])
     }
 
+    /// The client has written through another server in between.
+    @Test
+    func `a follower forwards no delayed write of an earlier connection after a revalidation`()
+        throws
+    {
+        let harness = CoreHarness.follower()
+        let earlier = try #require(harness.connect())
+        earlier.shake(session: session, password: session.password)
+        harness.fromLeader(.revalidated(session, isValid: true))
+        try #require(earlier.connectResponse()?.session == session)
+        let later = try #require(harness.connect())
+        later.shake(session: session, password: session.password)
+        _ = harness.saidToLeader()
+        earlier.send(.create) { $0.writeCreate("/stale") }
+        #expect(harness.saidToLeader().isEmpty && earlier.isClosed)
+    }
+
     @Test(arguments: [false, true])
     func `an observer of an Apache leader resumes a session only after a sync`(isClosed: Bool)
         throws

@@ -69,11 +69,20 @@ extension ServerCore {
 
     /// Asks the leader whether a reconnecting client's session is still valid.
     mutating func revalidate(_ session: SessionID, on slot: UInt32) {
-        forwarded.add(
-            ForwardedRequests.Revalidation(
-                session: session, requester: .client(connections[slot].id)))
+        beginRevalidation(of: session, for: .client(connections[slot].id))
         let timeout = connections[slot].timeoutMilliseconds
         drive(.forward(.revalidate(session, timeoutMilliseconds: timeout)))
+    }
+
+    /// Takes a session from its earlier connection or observer. The leader accepts the session's
+    /// requests from this server as soon as it has the revalidation. A request that was delayed on
+    /// the earlier connection would then run after later ones.
+    private mutating func beginRevalidation(
+        of session: SessionID, for requester: ForwardedRequests.Requester<ConnectionID>
+    ) {
+        cutOff(session, .movedOn)
+        forwarded.owners[session] = requester
+        forwarded.add(ForwardedRequests.Revalidation(session: session, requester: requester))
     }
 
     mutating func receive(_ message: LeaderMessage) {
@@ -93,7 +102,7 @@ extension ServerCore {
             }
         case .revalidated(let session, let isValid):
             let requester = forwarded.takeRevalidation(of: session)
-            if isValid { forwarded.owners[session] = requester }
+            if !isValid { forwarded.owners[session] = nil }
             switch requester {
             case .client(let id) where isValid && observesApache: confirmAfterSync(session, for: id)
             case .client(let id) where isValid: confirmSession(session, for: id)
@@ -148,8 +157,7 @@ extension ServerCore {
             }
             if request.type == OpCode.sync.rawValue { forwarded.syncs.append(.observer(link)) }
         case .revalidate(let session, _):
-            forwarded.add(
-                ForwardedRequests.Revalidation(session: session, requester: .observer(link)))
+            beginRevalidation(of: session, for: .observer(link))
         case .ping(_, let touched):
             for touch in touched { forwarded.touched[touch.session] = touch }
             return
