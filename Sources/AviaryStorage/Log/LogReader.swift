@@ -223,8 +223,11 @@ extension LogReader {
             if contentEnd <= frame.payload.upperBound { return .unmarked(try take(frame, files)) }
             throw damage(files, "has an entry with a corrupt end mark")
         }
-        let claimedEnd = frame?.end ?? offset + LogFormat.prefixByteCount
-        if contentEnd > claimedEnd, let intact = try findEntry(files, before: contentEnd) {
+        // A checksum has 32 bits, so a longer one is garbage, and so is the length after it.
+        let isGarbage = frame.map { $0.checksum >> 32 != 0 } ?? false
+        if try contentEnd > claimedEnd(files) || isGarbage,
+            let intact = try findEntry(files, before: contentEnd)
+        {
             throw damage(
                 files, "has a corrupt entry, followed by an intact one at \(intact)")
         }
@@ -232,6 +235,13 @@ extension LogReader {
             throw damage(files, "has an entry with a corrupt length")
         }
         return .torn
+    }
+
+    /// Where the next entry ends according to its length field.
+    mutating func claimedEnd<Files: FileSystem & ~Copyable>(_ files: borrowing Files)
+        throws(StorageError) -> Int
+    {
+        try frame(files)?.end ?? offset + LogFormat.prefixByteCount
     }
 
     /// Moves past an entry that cannot be read; false if no intact one follows.
