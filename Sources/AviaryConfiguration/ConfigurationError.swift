@@ -47,3 +47,9 @@ package struct ConfigurationWarning: Sendable, Hashable, CustomStringConvertible
         (line.map { "\(file):\($0)" } ?? file) + ": \(key) \(message)"
     }
 }
+
+extension ConfigurationWarning {
+    package init(noteOn key: String, in file: String, _ message: String) {
+        self.init(file: file, line: nil, key: key, message: message, isNote: true)
+    }
+}

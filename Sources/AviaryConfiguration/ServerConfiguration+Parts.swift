@@ -35,6 +35,7 @@ extension ServerConfiguration {
         settings.server = core.server
         settings.ensemble = ensemble ?? EnsembleConfiguration(voters: [core.server])
         settings.proposedEnsemble = proposedEnsemble
+        settings.bootstrap = bootstrapPolicy
         settings.mayReconfigure = core.reconfigEnabled
         settings.tickTime = core.tickTimeMilliseconds
         settings.readsLog = snapshotSizeFactor >= 0

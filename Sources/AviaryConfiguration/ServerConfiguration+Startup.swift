@@ -20,7 +20,6 @@ extension ServerConfiguration {
         if ensemble != nil {
             settings.historyLimit = quorum.historyLimit
             settings.historyByteLimit = core.effectiveBudget.historyBytes
-            settings.trustsEmptyDatabase = databaseAutocreate || Files.exists(initializeFile)
         }
         return settings
     }
@@ -37,8 +36,30 @@ extension ServerConfiguration {
         }
         settings.mayReconfigure = core.reconfigEnabled
         settings.discardedMembership = discardedMembership
-        settings.isMeantToBeEmpty = Files.exists(initializeFile)
+        settings.bootstrap = bootstrapPolicy
+        settings.preallocates = preAllocSizeKiB > 0
         return settings
+    }
+
+    var bootstrapPolicy: BootstrapPolicy {
+        var settings = bootstrap
+        settings.hasInitializeFile = Files.exists(initializeFile)
+        return BootstrapPolicy(settings)
+    }
+
+    /// The members that a server would start with, if there is any data to overrule `zoo.cfg`.
+    ///
+    /// - Throws: `misplaced` if the server would refuse to start.
+    package func storedMembership() throws(StorageError) -> StoredMembership? {
+        guard ensemble != nil, FileKind(snapshotDirectory) != .absent,
+            let settings = try startupSettings()
+        else { return nil }
+        var startup = MemberStartup(settings)
+        try startup.dryRunMembership(
+            snapshots: PosixFiles(reading: snapshotDirectory),
+            logs: PosixFiles(reading: Files.exists(logDirectory) ? logDirectory : snapshotDirectory)
+        )
+        return startup.membership
     }
 
     /// Checks for snapshots and logs that were copied one level above or below `version-2`.

@@ -22,13 +22,13 @@ extension ServerConfiguration {
     }
 
     private var role: String {
-        guard let ensemble, let own = ensemble.member(core.server) else {
-            return "a standalone server"
-        }
-        let others = ensemble.members.filter { $0.id != own.id }.map(\.id.description)
-        let kind = own.isObserver ? "an observer" : "a voter"
+        guard let ensemble else { return "a standalone server" }
+        let others = ensemble.members.filter { $0.id != core.server }.map(\.id.description)
+        let kind =
+            ensemble.member(core.server).map { $0.isObserver ? "an observer" : "a voter" }
+            ?? "a follower without a vote"
         let company = others.isEmpty ? "alone" : "with \(others.joined(separator: ", "))"
-        return "server \(own.id), \(kind) in an ensemble, \(company)"
+        return "server \(core.server), \(kind) in an ensemble, \(company)"
     }
 
     private var directories: String {

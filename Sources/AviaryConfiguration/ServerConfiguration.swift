@@ -30,8 +30,8 @@ package struct ServerConfiguration: Sendable, Hashable {
     /// Deviation: ZooKeeper purges only if configured to, and then at this interval. Aviary purges
     /// after each snapshot.
     package var autopurgeIntervalMilliseconds: Int64 = 3_600_000
-    /// Whether a member without data may vote.
-    package var databaseAutocreate = true
+    /// The keys that decide when a member without data may vote; see `bootstrapPolicy`.
+    package var bootstrap = BootstrapPolicy.Settings()
     /// Whether to create a missing data directory.
     package var dataDirAutocreate = true
 

@@ -16,6 +16,8 @@ package struct StepEffects: ~Copyable, Sendable {
         /// Moves damaged files aside; see `QuorumPeer.Effect.quarantine`.
         case quarantine
         indirect case saveSummary(LogSummary)
+        /// See `QuorumPeer.Effect.saveLeaderVoters`.
+        case saveLeaderVoters([ServerID])
         /// See `QuorumPeer.Effect.finishRecovery`.
         case finishRecovery
         /// See `QuorumPeer.Effect.noteEnsembleExists`.

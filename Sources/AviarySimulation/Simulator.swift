@@ -33,9 +33,8 @@ package final class Simulator {
     var isPowerFailing = false
     /// Whether a member was given a restored disk, or another ensemble's.
     var hadOtherHistory = false
-    /// The history ids that members have stored. An interrupted bootstrap leaves an unused id
-    /// behind.
-    var historyIDs: Set<UInt64> = []
+    /// The nonce of the first epoch of the history that was served last.
+    var origin: UInt64?
     var statistics = SimulationStatistics()
     private(set) var eventCount = 0
 
@@ -78,6 +77,7 @@ package final class Simulator {
                 knobs.drawDeployment(&rare)
                 var limits = SeededRandom(seed: seed &* 31)
                 knobs.drawLimits(&limits)
+                knobs.drawSite(&limits)
                 knobs.keeperExtensions = seed >= Knobs.firstSeedWithExtensions && seed % 2 == 0
             }
         }
@@ -86,7 +86,9 @@ package final class Simulator {
         self.knobs = knobs
         incarnations = rare
         journal = Journal(limit: journalLines, sink: sink)
-        faultsEnd = max(Int64(knobs.faultTicks) * knobs.tick, (script.last?.at ?? 0) + knobs.tick)
+        faultsEnd = max(
+            Int64(knobs.faultTicks) * knobs.tick, Int64(knobs.firstClientAt),
+            (script.last?.at ?? 0) + knobs.tick)
         var memberKnobs = knobs
         if sabotage == .overflowsEpochs { memberKnobs.endOfEpoch = .max }
         if sabotage == .writesWithoutWindow { memberKnobs.writeWindowBytes = 1 << 30 }
@@ -115,7 +117,9 @@ package final class Simulator {
             let range = knobs.grows ? knobs.initLimit * knobs.tick / 2 : knobs.tick
             schedule(.start(index), in: upTo(range))
         }
-        for index in clients.indices { schedule(.client(index), in: upTo(4 * knobs.tick)) }
+        for index in clients.indices {
+            schedule(.client(index), in: Int64(knobs.firstClientAt) + upTo(4 * knobs.tick))
+        }
         for (index, fault) in script.enumerated() { schedule(.scripted(index), at: fault.at) }
         schedule(.injectFault, at: script.isEmpty ? 5 * knobs.tick : faultsEnd)
         schedule(.inspect, in: knobs.tick)

@@ -16,6 +16,10 @@ extension QuorumPeer {
         package var summary: LogSummary?
         package var history: HistoryID?
         package var condition = DataCondition.complete
+        /// The voters saved by `saveLeaderVoters`.
+        package var leaderVoters: [ServerID] = []
+        /// The voters whose data an operator has declared lost, until this member enters an epoch.
+        package var lostVoters: [ServerID] = []
 
         package init(lastZxid: Zxid) {
             self.lastZxid = lastZxid
@@ -127,14 +131,17 @@ extension QuorumPeer {
         case quarantine
         /// Write both epoch files; answered by `epochsSaved`.
         case saveEpochs(accepted: Int64, current: Int64)
-        /// This member is complete again: remove the marker that identifies it as recovering. No
-        /// event follows.
+        /// This member has entered an epoch: remove the markers of a recovery, a torn batch and
+        /// lost voters. No event follows.
         case finishRecovery
         /// This recovering member must not count as new after a restart. No event follows.
         case noteEnsembleExists
         /// Saves the lineage of the history that is logged from now on. No event follows, but it is
         /// durable before any later effect.
         indirect case saveSummary(LogSummary)
+        /// Saves the voters by which the leader counts quorums. No event follows, but it is durable
+        /// before any later effect.
+        case saveLeaderVoters([ServerID])
         /// Record this zxid as the commit point. The record may be lost if the machine crashes.
         case noteCommitted(Zxid)
         /// Drop log entries and snapshots later than this zxid, and the tree if it is later too;

@@ -98,6 +98,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
             }
             election.own = durable.summary
             adoptMembers(from: notification, of: sender, at: now, into: &effects)
+            adoptProposal(from: notification, into: &effects)
             elect(.received(notification, from: sender), at: now, into: &effects)
         case .propose(let proposal):
             // Unless the leader steps down, there is nothing to settle.
@@ -156,6 +157,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     package func checkInvariants() {
         durable.checkInvariants()
         phase.leader?.checkInvariants(durable)
+        phase.learner?.checkInvariants(durable)
+        if phase.part == .looking { election.checkInvariants() }
         precondition(
             role == .looking || !condition.isRecovering, "a recovering member does not serve")
     }
@@ -166,7 +169,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     }
 
     /// Whether this learner's leader understands Aviary's own packets.
-    package var followsAviary: Bool { phase.learner?.leaderTimeout != nil }
+    package var followsAviary: Bool { phase.learner?.capabilities.hasHeartbeats == true }
 
     package var confirmedRound: Int64 { phase.leader?.rounds.confirmed ?? 0 }
 
@@ -197,6 +200,13 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// This server's learners; empty unless it leads.
     package var learners: [LearnerView] { phase.leader?.learnerViews ?? [] }
 
+    /// The zxid after which a connected learner still needs the log; nil if none does.
+    package var neededLog: Zxid? {
+        (phase.leader?.handlers ?? phase.learner?.service?.observerMaster?.handlers)?.compactMap(
+            \.neededLog
+        ).min()
+    }
+
     private mutating func start(at now: Instant, into effects: inout [Effect]) {
         guard phase.part == .idle else { return }
         if isAlone {
@@ -205,6 +215,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
             effects.append(.changed(.leading))
         } else {
             election.peers.foundingAt = settings.foundingDelay.map(now.adding)
+            election.startupWaitEnd = now.adding(milliseconds: settings.startupWait)
             look(at: now, into: &effects)
         }
     }
@@ -227,6 +238,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     private mutating func look(at now: Instant, into effects: inout [Effect]) {
         beginLooking(at: now)
         election.hasFailedToFollow = failures > 0
+        election.isTorn = condition == .torn
         let successor = handOver.take()?.successor ?? settings.server
         let hasSteppedBack =
             lastStepDownReason == .diskStalled || lastStepDownReason == .handOverRequested
@@ -305,6 +317,19 @@ package struct QuorumPeer: ~Copyable, Sendable {
         if phase.part == .looking, !next.hasSameVotes(as: membership.committed) {
             look(at: now, into: &effects)
         }
+    }
+
+    /// Learns of a proposed configuration from a vote for one of its new voters, which this server
+    /// could otherwise neither elect nor reach. That is safe, since a proposal only adds to what a
+    /// quorum needs. The next leader confirms or withdraws it.
+    private mutating func adoptProposal(from vote: Notification, into effects: inout [Effect]) {
+        guard phase.part == .looking, let theirs = vote.summary,
+            let text = theirs.proposedConfiguration,
+            vote.configuration == membership.committed.text, membership.proposed == nil,
+            !theirs.conflicts(with: election.own), !theirs.hasOtherID(than: election.own),
+            let next = try? EnsembleConfiguration(received: text), next.version > durable.appended
+        else { return }
+        durable.propose(next, into: &effects)
     }
 
     private mutating func take(_ vote: Vote, at now: Instant, into effects: inout [Effect]) {
@@ -391,7 +416,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         case .notWanted: statistics.unwantedLeaderships += 1
         default: break
         }
-        if phase.part == .leading || phase.learner?.observerMaster != nil {
+        if phase.part == .leading || phase.learner?.service?.observerMaster != nil {
             effects.append(.disconnectLearners)
         }
         if role == .looking {
@@ -468,91 +493,6 @@ extension QuorumPeer.Phase {
             }
         case .leading: leader?.step(event, at: now, &durable, into: &effects)
         case .learning: learner?.step(event, at: now, &durable, into: &effects)
-        }
-    }
-}
-
-extension Leader {
-    fileprivate mutating func step(
-        _ event: QuorumPeer.Event, at now: Instant, _ durable: inout DurableState,
-        into effects: inout [QuorumPeer.Effect]
-    ) {
-        switch event {
-        case .persisted: if isBroadcasting { commit(&durable, into: &effects) }
-        case .epochsSaved: advance(&durable, at: now, into: &effects)
-        case .learnerConnected(let link): connected(link, at: now)
-        case .learnerLost(let link): lost(link)
-        case .learnerProgressed(let link):
-            if progressed(link, at: now) { prolongSynchronization(at: now) }
-        case .learnerDrained(let link): drained(link, at: now, durable, into: &effects)
-        case .learnerSending(let link): receivedBytes(from: link, at: now)
-        case .receivedFromLearner(let messages, let link):
-            receive(messages, from: link, at: now, &durable, into: &effects)
-        case .logRead(let log, let link):
-            logRead(durable.verified(log, settings), for: link, at: now, durable, into: &effects)
-        case .answerSync(let link): sync(for: link, durable, into: &effects)
-        case .confirmLeadership: requestConfirmation(into: &effects)
-        case .resumed: if isBroadcasting { ping(lastProposed, into: &effects) }
-        case .handOverRequested(let epoch, _): handOver(requestedIn: epoch, durable)
-        case .digestMismatch: if lastCommitted > epochZxid { hasMismatch = true }
-        case .answer(let message, let link): answer(message, to: link, into: &effects)
-        case .deadlinePassed: deadlinePassed(at: now, &durable, into: &effects)
-        case .vote(let vote, let sender): receiveVote(vote, from: sender, at: now, durable)
-        case .voterLost(let server): voterLost(server, at: now, durable)
-        case .voterFound(let server): voterFound(server)
-        case .started, .propose, .truncated, .snapshotReceived,
-            .snapshotInstalled, .installProgressed,
-            .leaderConnected, .leaderLost, .leaderProgressed, .receivedFromLeader, .forward:
-            break
-        }
-    }
-}
-
-extension Learner {
-    fileprivate mutating func step(
-        _ event: QuorumPeer.Event, at now: Instant, _ durable: inout DurableState,
-        into effects: inout [QuorumPeer.Effect]
-    ) {
-        switch event {
-        case .persisted:
-            progressed(at: now, into: &effects)
-            persistedMore(at: now, &durable, into: &effects)
-        case .installProgressed: progressed(at: now, into: &effects)
-        case .digestMismatch: reportMismatch(into: &effects)
-        case .epochsSaved: epochsSaved(at: now, &durable, into: &effects)
-        case .truncated, .snapshotInstalled: replaced(at: now, &durable, into: &effects)
-        case .snapshotReceived(let zxid, let link):
-            if link == self.link { snapshotReceived(zxid, &durable, into: &effects) }
-        case .leaderConnected(let link):
-            if link == self.link { connected(at: now, durable, into: &effects) }
-        case .leaderLost(let link):
-            if link == self.link { lost(at: now) }
-        case .leaderProgressed(let link):
-            if link == self.link { receivedBytes(at: now, durable, into: &effects) }
-        case .receivedFromLeader(let messages, let link):
-            receive(messages, over: link, at: now, &durable, into: &effects)
-        case .forward(let message): if isActive { send(message, into: &effects) }
-        case .learnerConnected(let link):
-            if observerMaster == nil { effects.append(.disconnectLearner(link)) }
-            observerMaster?.connected(link, at: now)
-        case .learnerLost(let link): observerMaster?.lost(link)
-        case .learnerProgressed(let link): observerMaster?.progressed(link, at: now)
-        case .learnerDrained(let link):
-            observerMaster?.drained(link, at: now, durable, into: &effects)
-        case .receivedFromLearner(let messages, let link):
-            observerMaster?.receive(messages, from: link, at: now, durable, into: &effects)
-        case .logRead(let log, let link):
-            observerMaster?.logRead(
-                durable.verified(log, settings), for: link, durable, into: &effects)
-        case .answer(let message, let link):
-            observerMaster?.answer(message, to: link, into: &effects)
-        case .deadlinePassed: deadlinePassed(at: now, &durable, into: &effects)
-        case .vote(let vote, let sender): receiveVote(vote, from: sender, at: now, durable)
-        case .voterLost(let server): if server == leader { isLeaderReachable = false }
-        case .voterFound(let server): if server == leader { isLeaderReachable = true }
-        case .started, .propose, .answerSync, .confirmLeadership, .handOverRequested,
-            .learnerSending, .resumed:
-            break
         }
     }
 }

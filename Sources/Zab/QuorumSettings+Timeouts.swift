@@ -18,10 +18,15 @@ extension QuorumSettings {
         max(minimumNotificationInterval, min(maximumNotificationInterval, silenceLimit / 3))
     }
 
+    /// How long a member that has just started waits for other voters to start too. `initLimit`
+    /// only lowers it, since some sites set that to hours.
+    var startupWait: Int64 { min(initTime, 10_000) }
+
     /// How long new voters wait before bootstrapping an ensemble with only a quorum present; nil
-    /// means forever. `initLimit` only lowers the default, since some sites set it to hours.
+    /// means forever.
     var foundingDelay: Int64? {
-        joinsOnly || foundsWithAllVoters ? nil : foundingWait ?? min(initTime, 10_000)
+        guard case .quorum(let wait) = bootstrap.partners else { return nil }
+        return wait ?? startupWait
     }
 
     /// How long voters avoid electing a leader that they have just failed to follow.

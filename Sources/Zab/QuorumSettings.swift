@@ -18,13 +18,7 @@ package struct QuorumSettings: Hashable, Sendable {
     package var syncLimit: Int64 = 5
     /// How long a leader and its quorum may be out of touch. The other timeouts derive from it.
     package var leaderTimeout: Int64 = 1500
-    /// `joinOnly`: without data, this server never helps to bootstrap an ensemble.
-    package var joinsOnly = false
-    /// `foundWithAllVoters`: bootstrapping an ensemble needs all voters, not just a quorum.
-    package var foundsWithAllVoters = false
-    /// `foundingWait`: how long a quorum of new voters waits for the remaining voters. If nil, see
-    /// `foundingDelay`.
-    package var foundingWait: Int64?
+    package var bootstrap = BootstrapPolicy()
     /// Safeguards that a simulation turns off, to show that its checkers notice.
     package var disabled: Set<Safeguard> = []
     /// `fastleader.minNotificationInterval`.
@@ -86,7 +80,10 @@ package struct QuorumSettings: Hashable, Sendable {
         return Lineage.Epoch.nonce(nonce &* 0x2545_f491_4f6c_dd1d)
     }
 
-    /// A clock-derived epoch, higher than any that elections can have reached.
+    /// How many elections a member is assumed to have missed at most, if no voter remembers them.
+    static let maximumMissedElections: Int64 = 32
+
+    /// A clock-derived epoch, higher than any that elections alone can have reached.
     func epochByClock(at now: Instant, after known: Int64) -> Int64 {
         wallClockOffset.map {
             Zxid.epochByClock(atMilliseconds: now.milliseconds + $0, after: known)

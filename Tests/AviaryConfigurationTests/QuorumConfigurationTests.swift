@@ -28,7 +28,7 @@ struct `The keys of an ensemble` {
         #expect(configuration.quorumCnxnTimeoutMilliseconds == 9)
         #expect(configuration.electionPortBindRetry == 0)
         #expect(configuration.snapshotSizeFactor == -1)
-        #expect(!configuration.databaseAutocreate && !configuration.dataDirAutocreate)
+        #expect(!configuration.bootstrap.databaseAutocreate && !configuration.dataDirAutocreate)
         #expect(configuration.peerType == .participant)
         let core = configuration.core
         #expect(!core.leaderServes)

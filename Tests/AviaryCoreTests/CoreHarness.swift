@@ -97,7 +97,8 @@ final class CoreHarness {
                 let bytes = Array(proposal.bytes.readableBytesView)
                 var reader = JuteReader(bytes.raw)
                 if let entry = try? LogEntry(from: &reader) { appended.append(entry) }
-            case .rollLog, .saveSummary, .saveMembership, .quarantine, .finishRecovery,
+            case .rollLog, .saveSummary, .saveLeaderVoters, .saveMembership, .quarantine,
+                .finishRecovery,
                 .noteEnsembleExists,
                 .noteCommitted:
                 break

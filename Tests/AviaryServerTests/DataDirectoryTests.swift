@@ -34,7 +34,7 @@ struct DataDirectoryTests {
         let word = "\(directory.path)/\(place)/initialize"
         _ = files.createFile(atPath: word, contents: nil)
         var configuration = try member(in: directory)
-        configuration.databaseAutocreate = false
+        configuration.bootstrap.databaseAutocreate = false
         let last = try DataDirectory(configuration).recovered.lastZxid
         #expect(last == (place == "logs" ? .zero : .none))
         #expect(files.fileExists(atPath: word) == (place != "logs"))

@@ -57,7 +57,7 @@ struct ScenarioTests {
         "sets voters 3", "set voters 0", "set voters", "set nothing 1", "set readsLog 2",
         "seeds 3 3", "seeds a 3", "at 5 crash", "at 5 crash nobody", "at x power",
         "at 5 pause 1 for", "at 5 cut 1 0 for 3", "at 5 cut leader 1 for 3", "expect wonders",
-        "breaks everything",
+        "breaks everything", "set grouping 1", "at 5 reconfigure 1,x", "at 5 block 1 0 for 3",
     ])
     func `an invalid line is reported with its number and text`(line: String) {
         #expect(throws: Scenario.ParseError(line: 2, message: "\"\(line)\" is not understood")) {

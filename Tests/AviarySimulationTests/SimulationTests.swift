@@ -46,6 +46,7 @@ struct SimulationTests {
             .readOnlySessions, .diskFaults, .endsWithoutList, .foreignDisks, .dataSetAside,
             .historiesGivenUp, .repairs, .interventions, .rollbacks, .lossesOfEveryCopy,
             .lossesToOtherHistories, .lossesByFounding, .lossesByRollback, .keeperRequests,
+            .listsEdited, .tornBatches,
         ]
         return rare.contains(count)
     }
@@ -89,8 +90,12 @@ struct SimulationTests {
 
     /// The checkers are tested themselves: a mistake that they are for must be found. Only a scenario
     /// makes sessions end with more ephemerals than a server reads, and a log with a hole at the end
-    /// of an epoch is read in one of some thousand runs; scenarios find these two.
-    @Test(arguments: Sabotage.allCases.filter { $0 != .listsAllEphemerals && $0 != .keepsOldLog })
+    /// of an epoch is read in one of some thousand runs; scenarios find these two. Only a scenario loses
+    /// a disk while lists are edited.
+    @Test(
+        arguments: Sabotage.allCases.filter {
+            ![.listsAllEphemerals, .keepsOldLog, .forgetsLeaderList].contains($0)
+        })
     func `an injected bug is detected within 1,000 seeds`(sabotage: Sabotage) throws {
         let found = try #require(
             (0..<1000 as Range<UInt64>).first { seed in

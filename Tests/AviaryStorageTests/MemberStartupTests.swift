@@ -59,7 +59,8 @@ struct MemberStartupTests {
 
     @Test func `an empty member is recovering, unless it is declared new`() throws {
         #expect(
-            try start(isDry: true) { $0.isMeantToBeEmpty = true }.recovered.condition == .complete)
+            try start(isDry: true) { $0.bootstrap = BootstrapPolicy(emptyDisk: .new) }.recovered
+                .condition == .complete)
         #expect(try start(isDry: true).recovered.condition == .recovering(hadData: false))
         #expect(disk.sizes.isEmpty)
     }
@@ -129,6 +130,75 @@ struct MemberStartupTests {
         foreign.lineage.append(Lineage.Epoch(number: 1, nonce: 99, base: .zero))
         foreign.history = HistoryID(value: 99, epoch: 1)
         #expect(!foreign.covers(known))
+    }
+
+    @Test func `a member deletes its history id if its leader has none`() throws {
+        try follow(start())
+        let startup = try start()
+        var (state, summary) = (startup.state, try #require(startup.recovered.summary))
+        var files = SimulatedFiles(disk: disk)
+        summary.history = nil
+        try state.save(summary, in: &files)
+        let recovered = try start().recovered
+        #expect(recovered.history == nil && recovered.condition == .complete)
+    }
+
+    @Test(arguments: [false, true])
+    func `an accepted loss lasts until the member has entered an epoch`(inEarlierRelease: Bool)
+        throws
+    {
+        try follow(start())
+        var files = SimulatedFiles(disk: disk)
+        try ServerListFile.lostVoters.valid(in: 1).save([ServerID(3)], in: &files)
+        var state = try start().state
+        #expect(try start().recovered.lostVoters == [ServerID(3)])
+        if inEarlierRelease {
+            try EpochFiles.save(accepted: 2, current: 2, in: &files)
+        } else {
+            try state.finishRecovery(in: &files)
+        }
+        #expect(try start().recovered.lostVoters == [])
+    }
+
+    @Test func `with reconfigEnabled the stored members are the list from before an edit`() throws {
+        try follow(start())
+        var files = SimulatedFiles(disk: disk)
+        try Self.members(1, 2, 3, version: 1 << 32).save(to: &files)
+        #expect(try start(listed: Self.members(1, 2, 3, 4)).recovered.leaderVoters.count == 3)
+    }
+
+    @Test func `without a record of earlier lists only a file with later ids is refused`() throws {
+        var notes: [String] = []
+        let stored = StoredMembership.resolve(
+            listed: Self.members(4), stored: nil,
+            logged: Self.members(4, 5, 6, version: 9).committed,
+            committed: Zxid(9), discarding: nil, notes: &notes)
+        try stored.checkSameEnsemble(as: Self.members(1, 2, 3).committed, of: ServerID(1))
+        #expect(throws: StorageError.self) {
+            try stored.checkSameEnsemble(as: Self.members(7, 8, 9).committed, of: ServerID(7))
+        }
+    }
+
+    /// The ensemble has moved from the voters 1, 2, 3 to 4, 5, 6.
+    @Test(arguments: [StoredMembership.name, FormerMembers.name])
+    func `a removed member refuses a zoo.cfg of another ensemble, but not an outdated one`(
+        file: String
+    ) throws {
+        var stored = Self.members(1, 2, 3)
+        stored.update(committed: Self.members(4, 5, 6, version: 9).committed, proposed: nil)
+        var files = SimulatedFiles(disk: disk)
+        try stored.save(to: &files, named: file)
+        for listed in [Self.members(1, 2, 3), Self.members(1, 4)] {
+            #expect(
+                try start(listed: listed, isDry: true).membership.committed.voters
+                    == stored.committed.voters)
+        }
+        let split = Self.members(1, 2)
+        let error = #expect(throws: StorageError.self) { try start(listed: split, isDry: true) }
+        #expect(error?.message.contains("discardMembership=9;") == true)
+        #expect(
+            try start(listed: split) { $0.discardedMembership = "9" }.membership.committed
+                == split.committed)
     }
 
     @Test func `a corrupt history id counts as missing`() throws {

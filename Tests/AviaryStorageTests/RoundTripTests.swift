@@ -194,6 +194,31 @@ struct RoundTripTests {
         #expect(same(try directory.recover().tree.snapshot, history.tree.snapshot))
     }
 
+    @Test(arguments: [false, true])
+    func `a purge spares a learner's logs until the disk is nearly or completely full`(isFull: Bool)
+        throws
+    {
+        var history = RandomHistory(seed: 3)
+        let directory = try TemporaryDirectory()
+        var store = try directory.store()
+        var log = try directory.log(after: .zero)
+        for _ in 0..<4 {
+            history.extend(by: 10)
+            log.append(history.entries.suffix(10))
+            try log.roll()
+            try store.write(history.tree.snapshot)
+        }
+        try store.purge(keeping: 1, sparingLogAfter: Zxid(20), freeBytes: 1 << 20)
+        #expect(directory.names == ["log.15", "log.1f", "log.b", "snapshot.28"])
+        if isFull {
+            let hasFreed = try store.freeDiskSpace()
+            #expect(hasFreed)
+        } else {
+            try store.purge(keeping: 1, sparingLogAfter: Zxid(20), freeBytes: 1000)
+        }
+        #expect(directory.names == ["log.1f", "snapshot.28"])
+    }
+
     @Test func `H.22: a purge with too few valid snapshots removes nothing`() throws {
         let directory = try StorageFixture("05-snapshot-bad-checksum").copy()
         let names = directory.names

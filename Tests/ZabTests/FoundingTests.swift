@@ -10,7 +10,9 @@ struct FoundingTests {
     private let candidate = Vote(leader: ServerID(3), zxid: .zero, peerEpoch: 0)
 
     @Test func `all voters found an ensemble at once, in epoch 1 and with an id`() {
-        var bench = PeerBench(3, with: .empty) { $0.foundsWithAllVoters = true }
+        var bench = PeerBench(3, with: .empty) {
+            $0.bootstrap = BootstrapPolicy(partners: .allVoters)
+        }
         bench.hear(1, .empty)
         #expect(bench.vote != candidate)
         bench.hear(2, .empty)
@@ -50,8 +52,10 @@ struct FoundingTests {
         obstacle: Obstacle
     ) {
         var bench = PeerBench(3, with: .empty, .recovering(hadData: obstacle == .setAside)) {
-            $0.foundsWithAllVoters = obstacle == .allVoters
-            $0.joinsOnly = obstacle == .joinOnly
+            var settings = BootstrapPolicy.Settings()
+            settings.foundWithAllVoters = obstacle == .allVoters
+            settings.joinOnly = obstacle == .joinOnly
+            $0.bootstrap = BootstrapPolicy(settings)
         }
         if obstacle == .dataWasSeen {
             bench.hear(2, .complete())
@@ -63,7 +67,7 @@ struct FoundingTests {
     }
 
     @Test func `voters with joinOnly back a candidate with data, and no other`() {
-        var bench = PeerBench(3, with: .empty) { $0.joinsOnly = true }
+        var bench = PeerBench(3, with: .empty) { $0.bootstrap = BootstrapPolicy(partners: .nobody) }
         bench.hear(1, .empty)
         bench.hear(2, .empty)
         #expect(bench.vote != candidate && bench.peer.waiting == .ensembleToJoin(absent: []))
@@ -73,7 +77,9 @@ struct FoundingTests {
 
     /// Server 1 has `joinOnly`, and joins once it hears that the others have a leader.
     @Test func `a founder waits for a voter that abstains`() {
-        var bench = PeerBench(3, with: .empty) { $0.foundsWithAllVoters = true }
+        var bench = PeerBench(3, with: .empty) {
+            $0.bootstrap = BootstrapPolicy(partners: .allVoters)
+        }
         bench.hear(1, .empty)
         bench.win(as: 3, with: [2: .empty])
         bench.hear(1, .empty)
@@ -237,7 +243,7 @@ struct FoundingTests {
         let basis = { (peers: KnownPeers) in
             peers.attendance(
                 of: servers(1, 2), with: .complete(), of: ServerID(1),
-                in: .init(majorityOf: servers(1, 2, 3))
+                in: Membership(of: ServerID(1), in: .init(voters: servers(1, 2, 3)))
             ).basis(mayFound: false)
         }
         #expect(basis(peers) == nil)

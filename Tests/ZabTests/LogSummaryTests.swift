@@ -165,7 +165,14 @@ struct LogSummaryTests {
         #expect(!later.conflicts(with: late) && !late.conflicts(with: later))
     }
 
-    @Test(arguments: [LogSummary.complete(), .complete(id: nil), .empty, .damaged])
+    private static var withLists: LogSummary {
+        var summary = LogSummary.complete()
+        (summary.leaderVoters, summary.lostVoters) = (servers(1, 2, 3), servers(3))
+        summary.proposedConfiguration = PeerBench.configuration
+        return summary
+    }
+
+    @Test(arguments: [LogSummary.complete(), .complete(id: nil), .empty, .damaged, withLists])
     func `a summary is unchanged by encoding and decoding`(summary: LogSummary) throws {
         var bytes = ByteBuffer()
         LearnerInfo(server: ServerID(1), configurationVersion: .zero, summary: summary).write(

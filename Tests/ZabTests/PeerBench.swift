@@ -96,7 +96,7 @@ extension QuorumPeer.Effect {
     /// The same as ZooKeeper knows it; nil if it knows nothing like it.
     var known: QuorumPeer.Effect? {
         switch self {
-        case .report, .saveSummary, .noteCommitted: return nil
+        case .report, .saveSummary, .saveLeaderVoters, .noteCommitted: return nil
         case .vote(var vote, let server):
             vote.summary = nil
             return .vote(vote, to: server)

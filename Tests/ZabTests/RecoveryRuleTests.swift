@@ -36,7 +36,11 @@ struct RecoveryRuleTests {
         bench.step(.snapshotInstalled(zxid(5, 7)))
         #expect(bench.peer.condition == .recovering(hadData: true))
         _ = bench.fromLeader(.newLeader(zxid(6, 0), configuration: PeerBench.configuration))
-        #expect(bench.ordered == [.saveEpochs(accepted: 6, current: 6), .finishRecovery])
+        #expect(
+            bench.ordered == [
+                .saveLeaderVoters(servers(1, 2, 3)), .saveEpochs(accepted: 6, current: 6),
+                .finishRecovery,
+            ])
         bench.step(.epochsSaved)
         #expect(bench.peer.condition == .complete)
     }

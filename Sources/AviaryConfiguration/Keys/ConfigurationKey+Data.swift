@@ -1,4 +1,5 @@
 import AviaryCore
+import Zab
 
 /// Data directories, and limits on the tree.
 extension ConfigurationKey {
@@ -54,7 +55,7 @@ extension ConfigurationKey {
             "datadir.autocreate", .boolean(\.dataDirAutocreate),
             "Whether a missing data directory is created.")
         ConfigurationKey(
-            "db.autocreate", .boolean(\.databaseAutocreate),
+            "db.autocreate", .boolean(\.bootstrap.databaseAutocreate),
             "Whether a member without data may vote.",
             note: "With a file `initialize` in `dataLogDir` it may in any case, and at once.")
         ConfigurationKey(

@@ -32,22 +32,22 @@ extension ConfigurationKey {
             "How long a leader and its quorum may be out of touch before there is an election; capped at `syncLimit`.",
             note: "Aviary's own key.")
         ConfigurationKey(
-            "joinOnly", .boolean(\.quorum.joinsOnly),
+            "joinOnly", .boolean(\.bootstrap.joinOnly),
             "Without data, this member waits for an existing ensemble, and never founds one.",
             note: "Aviary's own key.")
         ConfigurationKey(
-            "foundWithAllVoters", .boolean(\.quorum.foundsWithAllVoters),
+            "foundWithAllVoters", .boolean(\.bootstrap.foundWithAllVoters),
             "Without data, this member helps to found an ensemble only once all voters are there.",
             note: "Aviary's own key.")
         ConfigurationKey(
             "foundingWait",
-            .optionalMilliseconds(\.quorum.foundingWait),
+            .optionalMilliseconds(\.bootstrap.foundingWait),
             "How long a majority of voters without data waits for the others before it founds an ensemble.",
             default: "10000, or `initLimit` ticks if that is less", example: "10000",
             note: "Aviary's own key.")
         ConfigurationKey(
             "discardMembership", .optionalText(\.discardedMembership),
-            "The version of the stored members that this file overrules, after the quorum is permanently lost.",
+            "The version of the stored members that this file overrules, after a split or a permanent loss of the quorum.",
             example: "100000004", note: "Aviary's own key.")
         ConfigurationKey(
             "standaloneEnabled", .boolean(\.standaloneEnabled),

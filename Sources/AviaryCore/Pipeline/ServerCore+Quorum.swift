@@ -11,6 +11,7 @@ extension ServerCore {
     package var isExcluded: Bool { peer.isExcluded }
     package var waiting: QuorumPeer.Waiting? { peer.waiting }
     package var commitPoint: Zxid? { peer.commitPoint }
+    package var neededLog: Zxid? { peer.neededLog }
     package var logSummary: LogSummary { peer.summary }
     package var membership: Membership { peer.membership }
     package var voterCount: Int { peer.voterCount }
@@ -118,6 +119,7 @@ extension ServerCore {
         case .finishRecovery: effects.disk.append(.finishRecovery)
         case .noteEnsembleExists: effects.disk.append(.noteEnsembleExists)
         case .saveSummary(let summary): effects.disk.append(.saveSummary(summary))
+        case .saveLeaderVoters(let list): effects.disk.append(.saveLeaderVoters(list))
         case .noteCommitted(let zxid): effects.disk.append(.noteCommitted(zxid))
         case .truncate(let zxid): effects.disk.append(.truncate(after: zxid))
         case .installSnapshot: effects.disk.append(.installSnapshot(snapshotOfIncoming()))
@@ -264,7 +266,7 @@ extension ServerCore {
 
     mutating func beginReadOnly() {
         readOnlyFrom = nil
-        let isTrusted = [.complete, .recovering(hadData: false)].contains(peer.condition)
+        let isTrusted = [.complete, .torn, .recovering(hadData: false)].contains(peer.condition)
         guard peer.role == .looking, isTrusted else { return }
         isReadOnly = true
         effects.notices.append(.readOnlyBegun)

@@ -67,8 +67,7 @@ struct DataDirectory: ~Copyable {
         statistics.transactionsLoaded.add(Int64(recovery.replayed))
         statistics.snapshotLoadTime.add(recovery.snapshotTime)
         statistics.logLoadTime.add(recovery.logTime)
-        let supporters = SupportersFile.load(in: dataFiles)
-        if supporters == nil { notes.append("ignoring the corrupt file \(SupportersFile.name)") }
+        let supporters = Self.supporters(in: dataFiles, &notes)
         var store = SnapshotStore(
             files: dataFiles, logFiles: try PosixFiles(directory: logPath),
             compression: configuration.snapshotCompression)
@@ -86,7 +85,7 @@ struct DataDirectory: ~Copyable {
                 logDirectory: logFiles.directory)
         }
         membership = startup?.membership
-        self.supporters = supporters ?? []
+        self.supporters = supporters
         self.member = member
         log = TransactionLog(
             files: logFiles, preallocateBytes: configuration.preAllocSizeKiB << 10,
@@ -99,6 +98,14 @@ struct DataDirectory: ~Copyable {
         replayed = recovery.replayed
         self.notes = notes + recovery.notes
         self.tree = tree
+    }
+
+    private static func supporters(in files: borrowing PosixFiles, _ notes: inout [String])
+        -> [ServerID]
+    {
+        if let supporters = ServerListFile.supporters.load(in: files) { return supporters }
+        notes.append("ignoring the corrupt file \(ServerListFile.supporters.name)")
+        return []
     }
 
     private static func membershipFiles(

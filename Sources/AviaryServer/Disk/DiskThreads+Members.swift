@@ -43,7 +43,11 @@ extension DiskThreads {
             case .saveSummary(let summary):
                 pendingNote.withLock { $0 = nil }
                 try member.withLock { member throws(StorageError) in try member?.save(summary) }
-            case .saveMembership(let membership): try save(membership)
+            case .saveMembership(let membership): try save(membership, driver)
+            case .saveLeaderVoters(let list):
+                try member.withLock { member throws(StorageError) in
+                    try member?.save(leaderVoters: list)
+                }
             case .truncate(let zxid):
                 driver.truncated(to: try truncate(after: zxid), after: zxid)
             case .installSnapshot(let snapshot):
@@ -59,8 +63,13 @@ extension DiskThreads {
         }
     }
 
-    private func save(_ membership: Membership) throws(StorageError) {
-        try member.withLock { member throws(StorageError) in try member?.save(membership) }
+    private func save(_ membership: Membership, _ driver: ServerDriver) throws(StorageError) {
+        // A member that is removed while it serves keeps following, as Apache's does.
+        let hasServed = driver.enter { core, _, _ in core.commitPoint != nil }
+        try member.withLock { member throws(StorageError) in
+            try member?.save(membership)
+            if !hasServed { try member?.checkSameEnsemble() }
+        }
         do throws(StorageError) {
             try member.withLock { member throws(StorageError) in try member?.mirror(membership) }
         } catch {

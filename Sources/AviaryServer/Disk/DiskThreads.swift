@@ -142,7 +142,8 @@ final class DiskThreads: Sendable {
                 guard flush(&batch, driver) else { return false }
                 write(snapshot, driver)
             case .noteCommitted(let zxid): note(committed: zxid)
-            case .quarantine, .finishRecovery, .saveEpochs, .saveSummary, .saveMembership,
+            case .quarantine, .finishRecovery, .saveEpochs, .saveSummary, .saveLeaderVoters,
+                .saveMembership,
                 .noteEnsembleExists, .truncate, .installSnapshot:
                 guard flush(&batch, driver), carryOut(order, driver) else { return false }
             }
@@ -224,7 +225,7 @@ final class DiskThreads: Sendable {
 
     private static let retrySeconds: UInt32 = 1
 
-    /// Deletes the `replaced.*` files to free space for the log.
+    /// Deletes the files that recovery does not need, to free space for the log.
     ///
     /// - Returns: false if there are no such files, or if a snapshot is being written, since
     ///   waiting for the snapshot would take too long.
@@ -238,7 +239,8 @@ final class DiskThreads: Sendable {
             }
         }
         guard hasSpace == true else { return false }
-        logger.warning("the disk was full; deleted the replaced.* files")
+        logger.warning(
+            "the disk was full; deleted the replaced.* files and any logs kept for learners")
         return true
     }
 
@@ -315,7 +317,10 @@ final class DiskThreads: Sendable {
                     self.measured.withLock { $0.snapshotTimes.add(taken) }
                     self.logger.debug("snapshot written", metadata: ["zxid": "\(snapshot.zxid)"])
                     if let keeping = self.snapshotsToKeep, !isCancelled() {
-                        try store.purge(keeping: keeping)
+                        try store.purge(
+                            keeping: keeping,
+                            sparingLogAfter: driver.enter { core, _, _ in core.neededLog },
+                            freeBytes: Files.space(at: store.logDirectory)?.free ?? 0)
                     }
                 } catch {
                     if isCancelled() { return self.logger.info("snapshot cancelled") }

@@ -51,8 +51,14 @@ struct MemberFiles: ~Copyable, Sendable {
     }
 
     mutating func save(supporters: [ServerID]) throws(StorageError) {
-        try SupportersFile.save(supporters, in: &epochFiles)
+        try ServerListFile.supporters.save(supporters, in: &epochFiles)
     }
+
+    mutating func save(leaderVoters: [ServerID]) throws(StorageError) {
+        try ServerListFile.leaderVoters.save(leaderVoters, in: &epochFiles)
+    }
+
+    func checkSameEnsemble() throws(StorageError) { try state.checkSameEnsemble() }
 
     /// Writes a copy of the membership beside the `zoo.cfg`, where Apache's server and earlier
     /// Aviary releases read it.

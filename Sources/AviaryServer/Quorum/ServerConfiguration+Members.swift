@@ -1,10 +1,30 @@
-import AviaryConfiguration
+package import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
 import AviaryWire
 import Zab
 
 extension ServerConfiguration {
+    /// Replaces the members with those that a server would start with, for `config check`.
+    ///
+    /// - Returns: a note if they are not those of `zoo.cfg`, or cannot be determined.
+    package mutating func adoptStoredMembers() throws(LaunchError) -> ConfigurationWarning? {
+        let message: String
+        do throws(StorageError) {
+            guard let stored = try storedMembership(), stored.committed.members != ensemble?.members
+            else { return nil }
+            adopt(stored)
+            message =
+                "lines are overridden by the members stored with the data: "
+                + stored.committed.text.description.split(separator: "\n").joined(separator: " ")
+        } catch {
+            if error.code == .misplaced { throw LaunchError(message: error.message, exitCode: 1) }
+            message =
+                "lines may be overridden by stored members, which were not checked: \(error.finding)"
+        }
+        return ConfigurationWarning(noteOn: "server.N", in: file ?? "zoo.cfg", message)
+    }
+
     /// Adopts the membership that was stored with the data, including the client addresses in this
     /// server's `server.N` line.
     mutating func adopt(_ membership: StoredMembership?) {

@@ -5,8 +5,10 @@ extension QuorumPeer.Waiting {
     /// The voters that are missing, and would help to form a quorum if started.
     package var absent: [ServerID] {
         switch self {
-        case .voters(let absent, _), .founding(let absent, _), .ensembleToJoin(let absent): absent
-        case .damaged, .conflict: []
+        case .voters(let absent, _), .founding(let absent, _), .ensembleToJoin(let absent),
+            .tornBatch(let absent):
+            absent
+        case .damaged, .conflict, .foreignLists: []
         }
     }
 
@@ -19,7 +21,12 @@ extension QuorumPeer.Waiting {
             return
                 "waiting for \(absent.named), which may have the only copy of acknowledged writes: "
                 + "\(recovering.named) cannot vote without a leader's data. Start the absent ones. If their "
-                + "data is lost for good, accept the loss with \(command)"
+                + "data is lost for good, accept the loss with `aviary data accept-loss`, or with \(command) "
+                + "if a majority of the machines is gone"
+        case .tornBatch(let voters):
+            return
+                "waiting for \(voters.named), which may have the writes that a power failure tore here. "
+                + "The wait for a server that does not answer ends within 10 s"
         case .founding(let absent, let until?):
             let seconds = max(0, until.milliseconds - now.milliseconds + 999) / 1000
             return
@@ -40,6 +47,10 @@ extension QuorumPeer.Waiting {
                 + "so no leader can repair it. Check that the disks are mounted. Otherwise restore a backup, "
                 + "or accept the loss with \(command) and its flag --salvage. If another member already "
                 + "serves after that, stop the corrupt ones, and run `aviary data set-aside` on each"
+        case .foreignLists(let voters):
+            return
+                "no quorum: the member list of \(voters.named) comes from a disk of another ensemble than "
+                + "this member's; see \"A member that does not join\" in operate.md"
         case .conflict:
             return "no quorum, and the members' histories conflict; see this member's log"
         }

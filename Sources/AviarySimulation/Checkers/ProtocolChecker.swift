@@ -215,8 +215,12 @@ struct ProtocolChecker {
         }
     }
 
+    /// While the members' files differ, a leader may count by either list.
     func isQuorum(_ holders: [Int]) -> Bool {
-        isReconfigured ? 2 * holders.count > voters.count : knobs.isQuorum(holders)
+        if knobs.editsLists, 2 * holders.count(where: { $0 != voters.last }) > voters.count - 1 {
+            return true
+        }
+        return isReconfigured ? 2 * holders.count > voters.count : knobs.isQuorum(holders)
     }
 
     /// The voters after a reconfiguration; nil for any other transaction.

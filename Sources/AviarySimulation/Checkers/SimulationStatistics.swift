@@ -82,6 +82,9 @@ package struct SimulationStatistics: Hashable, Sendable {
         case eventsReceived
         /// Replies to ClickHouse Keeper's requests that were checked.
         case keeperRequests
+        case listsEdited
+        /// Members that started with a hole in the last batch of their log.
+        case tornBatches
 
         package var name: String { "\(self)" }
 

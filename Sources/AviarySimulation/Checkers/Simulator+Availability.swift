@@ -52,17 +52,49 @@ extension Simulator {
         }
         checkMinority()
         checkProgress()
+        checkSafeQuorum()
     }
 
+    /// Checks that the running voters elect a leader if they are a healthy quorum, and the absent
+    /// and recovering voters together are not a quorum. Recovery may need a snapshot, so the limit
+    /// is generous.
+    private func checkSafeQuorum() {
+        guard now - availability.changedAt > 3 * Self.progressLimit, !mayHaveTwoHistories,
+            !members.contains(where: { $0.role == .leading })
+        else { return }
+        let running = checker.voters.filter { members[$0].server != nil }
+        let areHealthy = running.allSatisfy { one in
+            !machineFaults(of: members[one]).contains(true)
+                && running.allSatisfy { areConnected(one, $0) }
+        }
+        let unknown = members.indices.filter { !running.contains($0) || !isCompleteVoter($0) }
+        let lists = members.flatMap { [$0.membership?.committed, $0.membership?.proposed] }
+        guard areHealthy, isQuorumOfEachList(running),
+            !checker.isQuorum(unknown.filter(checker.voters.contains)),
+            !lists.contains(where: { $0?.verifier.isQuorum(unknown.map(Knobs.id)) == true })
+        else { return }
+        fail(.safeQuorumServes, "no write can be lost, and there is no leader: \(roles)")
+    }
+
+    /// A voter that is still recovering counts as faulty.
     private func faults(of member: SimulatedMember) -> [Bool] {
+        machineFaults(of: member) + [!isCompleteVoter(member.index)]
+    }
+
+    private func machineFaults(of member: SimulatedMember) -> [Bool] {
         let ends = [
             member.diskStalledUntil, member.diskFaultsUntil, member.diskSlowUntil,
             member.diskFullUntil,
             member.linkSlowUntil, member.portBlockedUntil,
         ]
-        // A voter that is still recovering counts as faulty.
-        return ends.map { $0 > now }
-            + [member.server == nil, member.pausedUntil != nil, !isCompleteVoter(member.index)]
+        return ends.map { $0 > now } + [
+            member.server == nil, member.pausedUntil != nil, isWaitingAfterTear(member),
+        ]
+    }
+
+    /// A member with a torn batch waits for voters that may have it; see guarantee 3.
+    private func isWaitingAfterTear(_ member: SimulatedMember) -> Bool {
+        member.server?.core.dataCondition == .torn
     }
 
     private func isServing(_ member: SimulatedMember) -> Bool {
@@ -94,7 +126,9 @@ extension Simulator {
     }
 
     private func checkProgress() {
-        guard let majority = healthyMajority else {
+        // A member cannot follow a leader that is missing from its file.
+        let doListsDiffer = members.contains { $0.quorum.ensemble != members[0].quorum.ensemble }
+        guard !doListsDiffer, let majority = healthyMajority else {
             availability.awaited = nil
             return
         }

@@ -57,6 +57,9 @@ extension Simulator {
         let before = checker.losses.count
         checker.established(server.last.epoch, by: server.member)
         for loss in checker.losses.dropFirst(before) { beginClientsAnew(after: loss) }
+        // A history without transactions can be abandoned too, and the checker sees no loss then.
+        let first = server.core.logSummary.lineage.epochs.first?.nonce
+        if exchange(&origin, with: first) != first { restartClients(aheadOf: server.last) }
     }
 }
 

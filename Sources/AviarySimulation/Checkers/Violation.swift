@@ -58,6 +58,8 @@ package struct Violation: Hashable, Sendable {
         // During faults.
         case minorityStopsServing = "MinorityStopsServing"
         case majorityMakesProgress = "MajorityMakesProgress"
+        /// Voters that must have every acknowledged write elect a leader without an operator.
+        case safeQuorumServes = "SafeQuorumServes"
         case lagIsBounded = "LagIsBounded"
         case disconnectedBeforeExpiry = "DisconnectedBeforeExpiry"
 

@@ -72,7 +72,9 @@ final class SimulatedClient {
     func makeRequest() -> ClientOperation.Request {
         if let request = makeCountedRequest() { return request }
         if hasExtensions, random.below(2) == 0 { return makeKeeperRequest() }
-        if knobs.reconfigures, random.below(25) == 0 { return makeReconfiguration() }
+        if knobs.reconfigures, knobs.reconfiguresAtRandom, random.below(25) == 0 {
+            return makeReconfiguration()
+        }
         if knobs.syncsOften, index % 2 == 1, random.below(8) > 0 { return .sync(path()) }
         let watch = random.below(3) == 0
         switch random.below(20) {

@@ -47,6 +47,8 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     case proposesAllForwarded = "proposes-all-forwarded"
     case appliesBacklogAtOnce = "applies-backlog-at-once"
     case resumesSilently = "resumes-silently"
+    case purgesNeededLog = "purges-needed-log"
+    case forgetsLeaderList = "forgets-leader-list"
 
     /// The rules of the protocol that this bug turns off.
     var safeguards: Set<Safeguard> {
@@ -108,6 +110,9 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .proposesAllForwarded: "a leader proposes all that a learner forwards, in one step"
         case .appliesBacklogAtOnce: "a learner applies a backlog of commits in one step"
         case .resumesSilently: "a leader does not ping its followers after a pause"
+        case .purgesNeededLog: "a leader purges the log that a joining learner still needs"
+        case .forgetsLeaderList:
+            "a member assumes that its last leader had the voters that its file has now"
         }
     }
 }

@@ -6,7 +6,9 @@ import Zab
 /// Files that are damaged while their server is down.
 extension Simulator {
     /// Damages one file, or deletes all logs, regardless of the other members' state.
-    func damageFiles(of index: Int) {
+    ///
+    /// - Parameter file: the file to delete; nil for random damage.
+    func damageFiles(of index: Int, deleting file: String? = nil) {
         let member = members[index]
         guard !member.wasDamaged, !member.hasOtherHistory, mayLoseData(of: index),
             member.disks.contains(where: {
@@ -21,7 +23,7 @@ extension Simulator {
             !image.files[$0].bytes.isEmpty && !image.files[$0].name.hasPrefix("replaced.")
         }
         let logs = inUse.filter { LogFile.isLog(image.files[$0].name) }
-        if let name = lastLogOfAnEpoch(in: image), !oneIn(4) {
+        if let name = file ?? lastLogOfAnEpoch(in: image), file != nil || !oneIn(4) {
             note("\(member.id): \(name) is deleted")
             image.files.removeAll { $0.name == name }
         } else {
@@ -86,8 +88,16 @@ extension Simulator {
         let replica = checker.replicas[server.member]
         let noted = member.damage.take()
         let condition = server.core.dataCondition
+        if condition == .torn { statistics[.tornBatches] += 1 }
+        // A hole in a batch that gathered for longer than this is documented to count as damage.
+        let times = exchange(&member.batchTimes, with: [])
+        let isLong = (times.max() ?? 0) - (times.min() ?? 0) > TornBatch.maximumMilliseconds
+        if knobs.reordersSectors, isLong, condition.standing == .damaged {
+            member.wasDamaged = true
+        }
         let isJustified =
-            member.wasDamaged || replica.isRecovering && condition.standing == .recovering
+            member.wasDamaged || condition == .torn && (!times.isEmpty || server.hadTornMarker)
+            || replica.isRecovering && condition.standing == .recovering
         if condition != .complete, !isJustified, !server.hadRecoveringFile {
             fail(.recovery, "\(member.id) distrusts its intact files: \(condition)")
         }

@@ -13,6 +13,7 @@ extension Simulator {
         if knobs.hasIdleClient, oneIn(5), let wire = clients.last?.wire {
             return mute(wire[.acceptor].node, until: faultEnd)
         }
+        if knobs.editsLists, oneIn(3) { return editList(of: random.below(members.count)) }
         if knobs.losesDisks, oneIn(5) { return changeDisks() }
         if knobs.damagesFiles, oneIn(4) { return damageSomebody() }
         if knobs.transfersLeader, oneIn(4), let leader { return transferLeadership(from: leader) }
@@ -61,6 +62,16 @@ extension Simulator {
             step(member) { core, now, effects in core.step(.quorum(event), at: now, into: &effects)
             }
         }
+    }
+
+    /// The operator changes the members in one `zoo.cfg`, and restarts that server.
+    func editList(of index: Int) {
+        guard knobs.editsLists, !checker.history.entries.isEmpty else { return }
+        note("the member list of \(members[index].id) is edited")
+        statistics[.listsEdited] += 1
+        stop(index, losesPower: false)
+        members[index].quorum.ensemble = knobs.list(of: index, isEdited: true)
+        schedule(.start(index), in: upTo(knobs.tick))
     }
 
     private func crashSomebody() {
@@ -225,6 +236,13 @@ extension Simulator {
     /// Ends all faults and restarts all members. The ensemble then has a limited time to recover.
     private func heal() {
         note("all faults end")
+        // The operator finishes, since nobody follows a leader that is missing from its file.
+        for member in members
+        where statistics[.listsEdited] > 0
+            && member.quorum.ensemble != knobs.list(of: member.index, isEdited: true)
+        {
+            editList(of: member.index)
+        }
         for member in members where member.server == nil { schedule(.start(member.index), in: 0) }
         ending = .healed(limit: now + knobs.recoveryLimit)
         healedAt = now

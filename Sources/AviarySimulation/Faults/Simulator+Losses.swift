@@ -73,7 +73,7 @@ extension Simulator {
             checker.replicas[index].restoredAt = epoch
             (member.hasOtherHistory, hadOtherHistory) = (true, true)
         case .foreign:
-            guard let (image, end) = diskOfAnother(voters: 3),
+            guard let (image, end) = diskOfAnother(voters: min(3, members.count)),
                 !knobs.reconfigures || !couldServe(image, at: index)
             else { return }
             statistics[.foreignDisks] += 1
@@ -187,9 +187,11 @@ extension Simulator {
         let files = SimulatedFiles(disk: SimulatedDisk(directory: "foreign", seed: 1))
         files.disk.becomes(image)
         let stored = try? StoredMembership.load(from: files)
-        return [stored?.committed, stored?.proposed].contains { $0?.voters == [members[index].id] }
-            || checker.replicas.indices.contains {
-                $0 != index && checker.replicas[$0].isRecovering
-            }
+        let helpers = members.filter {
+            $0.index == index || checker.replicas[$0.index].isRecovering
+        }
+        return [stored?.committed, stored?.proposed].contains {
+            $0?.verifier.isQuorum(helpers.map(\.id)) == true
+        }
     }
 }

@@ -68,31 +68,43 @@ extension Simulator {
             fail(.liveness, "\(members[index].id) stays out of its own history")
         }
         let unusable = leader == nil && members[kept].server?.state.repair != nil ? [kept] : []
-        for index in others + unusable {
+        let foreign = waiting.filter { hasForeignList($0, beside: kept) }
+        let removed = members.indices.filter((others + unusable + foreign).contains)
+        for index in removed {
             note("the data of \(members[index].id) is set aside")
             statistics[.dataSetAside] += 1
-            replaceDisk(of: index, by: .setAside)
+            replaceDisk(of: index, by: foreign.contains(index) ? .empty : .setAside)
         }
-        let hasSetAside = !(others + unusable).isEmpty
-        // Servers correctly refuse clients that have seen a later epoch than the kept history has.
-        // Unless the operator has just removed data, a client may be ahead only because a leader
-        // derived its epoch from the wall clock, and that epoch was too low.
-        let epoch = members[kept].server?.last.epoch ?? .max
-        let mayBeAhead = checker.mayHaveForked && (hasSetAside || epoch >= Self.lowestClockEpoch)
-        let ahead = clients.filter { mayBeAhead && $0.lastZxidSeen.epoch > epoch }
-        guard hasSetAside || !ahead.isEmpty else { return false }
+        if removed.isEmpty { return false }
         statistics[.interventions] += 1
-        for client in ahead { client.beginAnew(self) }
+        if let last = members[kept].server?.last { restartClients(aheadOf: last) }
         return true
     }
 
-    /// Epochs from this value up were derived from the wall clock. Ordinary elections, which
-    /// increment the epoch, stay far below this value.
-    private static let lowestClockEpoch: UInt32 = 10_000
+    /// Restarts the clients of an abandoned history that have seen a later epoch than the kept
+    /// history has. Servers correctly refuse them.
+    func restartClients(aheadOf last: Zxid) {
+        for client in clients where checker.mayHaveForked && client.lastZxidSeen.epoch > last.epoch
+        {
+            client.beginAnew(self)
+        }
+    }
 
     /// One intervention to get a leader elected, one for members whose data conflicts with that
     /// leader's, and one spare.
     private static let maximumInterventions = 3
+
+    /// Whether `kept` reports a conflict, and a member has brought or adopted the member list of
+    /// another ensemble. The runbook then also deletes its `former-members`.
+    private func hasForeignList(_ index: Int, beside kept: Int) -> Bool {
+        switch members[kept].server?.core.waiting {
+        case .conflict, .foreignLists:
+            (members[index].hasOtherHistory || checker.replicas[index].log == .start)
+                && members[index].membership?.committed.voters
+                    != members[kept].membership?.committed.voters
+        default: false
+        }
+    }
 
     private func isForeign(_ index: Int, to kept: Int) -> Bool {
         members[index].hasOtherHistory || !checker.shareOrigin(index, kept)
@@ -114,10 +126,13 @@ extension Simulator {
         let ledger = checker.ledger
         let rank = { [self] (index: Int) in
             let log = checker.replicas[index].log
+            // With reconfigurations, the checkers can follow only the original history.
+            let isOffLimits = knobs.reconfigures && members[index].hasOtherHistory
             let isUsable = knobs.mayLead(index) && members[index].server?.state.repair == nil
             return (
                 isUsable ? 1 : 0, ledger[ledger.common(checker.history.end, log)].count,
-                ledger[log].count
+                isOffLimits ? 0 : 1, ledger[log].count,
+                checker.replicas[index].wasEmptied ? 0 : 1
             )
         }
         return checker.voters.max { rank($0) < rank($1) } ?? 0

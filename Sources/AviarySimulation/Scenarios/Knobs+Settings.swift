@@ -34,7 +34,8 @@ extension Knobs {
     }
 
     func quorumSettings(of index: Int) -> QuorumSettings {
-        var settings = QuorumSettings(server: Self.id(of: index), ensemble: ensemble)
+        var settings = QuorumSettings(
+            server: Self.id(of: index), ensemble: list(of: index, isEdited: false))
         settings.tickTime = tickMilliseconds
         settings.initLimit = initLimit
         settings.syncLimit = syncLimit
@@ -51,18 +52,24 @@ extension Knobs {
         settings.endOfEpoch = endOfEpoch
         settings.mayReconfigure = reconfigures
         settings.usesObserverMasters = hasObserverMasters
-        settings.foundsWithAllVoters = foundsWithAllVoters
+        var bootstrap = BootstrapPolicy.Settings()
+        bootstrap.foundWithAllVoters = foundsWithAllVoters
         let isSpare = index >= voters - 1 && isQuorum(Array(0..<voters - 1))
-        settings.joinsOnly = joinsOnly && (isSpare || grows && !losesDisks)
+        bootstrap.joinOnly =
+            joinsOnly && (isSpare || grows && !losesDisks) || addsVoterByHand && index == voters - 1
+        settings.bootstrap = BootstrapPolicy(bootstrap)
         return settings
     }
 
-    private var ensemble: EnsembleConfiguration {
+    /// The members in a server's `zoo.cfg`, before or after the operator has edited it.
+    func list(of index: Int, isEdited: Bool) -> EnsembleConfiguration {
+        let omitsLast = editsLists && index != voters - 1 && isEdited != addsVoterByHand
         let ids = (0..<members).map { Self.id(of: $0) }
-        let isGrouped = grouping != .majority
+        let isGrouped = grouping != .majority && !editsLists
         let weights = groups.flatMap { $0 }.map { (Self.id(of: $0.voter), Int64($0.weight)) }
         return EnsembleConfiguration(
-            voters: Array(ids.prefix(voters)), observers: Array(ids.dropFirst(voters)),
+            voters: Array(ids.prefix(omitsLast ? voters - 1 : voters)),
+            observers: Array(ids.dropFirst(voters)),
             groups: isGrouped
                 ? groups.enumerated().map { number, group in
                     .init(id: Int64(number), servers: group.map { Self.id(of: $0.voter) })
@@ -112,7 +119,7 @@ extension Knobs {
             ("globalOutstandingLimit", globalOutstandingLimit),
             ("batchBytes", batchBytes), ("writeWindowBytes", writeWindowBytes),
             ("snapshotPieceBytes", snapshotPieceBytes), ("linkDelayMicroseconds", linkDelay),
-            ("busyReaders", busyReaders),
+            ("busyReaders", busyReaders), ("firstClientMicroseconds", firstClientAt),
             ("diskDelayMicroseconds", diskDelay), ("clockDriftPerMillion", clockDrift),
             ("thinkTimeMicroseconds", thinkTime), ("pipelineDepth", pipelineDepth),
             ("sessionTicks", sessionTicks), ("faultTicks", faultTicks),
@@ -138,6 +145,9 @@ extension Knobs {
             ("joinsOnly", joinsOnly),
             ("transfersLeader", transfersLeader), ("hasOnlyLoad", hasOnlyLoad),
             ("hasIdleClient", hasIdleClient), ("keeperExtensions", keeperExtensions),
+            ("reordersSectors", reordersSectors), ("addsVoterByHand", addsVoterByHand),
+            ("removesVoterByHand", removesVoterByHand),
+            ("reconfiguresAtRandom", reconfiguresAtRandom),
         ]
         let habits = ApacheHabit.allCases.map { ($0.rawValue, self.habits.contains($0)) }
         return counts.map { (name: $0.0, value: String($0.1)) }

@@ -83,6 +83,17 @@ package struct Knobs: Sendable {
     var grows = false
     /// Whether clients reconfigure the ensemble.
     var reconfigures = false
+    /// If false, only a scenario's script reconfigures.
+    var reconfiguresAtRandom = true
+    /// Whether an operator adds the last voter to the other members' files, or removes it from
+    /// them, one file at a time.
+    var addsVoterByHand = false
+    var removesVoterByHand = false
+    var editsLists: Bool { (addsVoterByHand || removesVoterByHand) && voters > 1 }
+    /// Whether the sectors of an unsynced write reach the disk in any order.
+    var reordersSectors = false
+    /// When the clients start. Until then the ensemble has no transaction.
+    var firstClientAt = 0
     /// Whether observers connect to followers instead of the leader.
     var observerMasters = false
     /// Whether timeouts, links and disks have realistic timings. If so, the timing guarantees are
@@ -111,7 +122,7 @@ package struct Knobs: Sendable {
     var ephemeralsPerSession = 0
 
     /// How votes are counted.
-    enum Grouping: String {
+    enum Grouping: String, CaseIterable {
         case majority
         /// One group, whose voters have different weights.
         case weights
@@ -221,6 +232,25 @@ package struct Knobs: Sendable {
             (learnerMicrosecondsPerByte, pipelineDepth) = (20, 12)
             (writeWindowBytes, learnerWindowBytes) = (2 << 20, 4 << 20)
         }
+    }
+
+    /// Draws the ways in which real sites differ from a test bench.
+    mutating func drawSite(_ random: inout SeededRandom) {
+        func pick<Value>(_ values: Value...) -> Value { values[random.below(values.count)] }
+        reordersSectors = random.below(4) == 0
+        if realTimeouts, random.below(3) == 0 {
+            (linkDelay, diskDelay) = (pick(3000, 40_000), pick(10_000, 30_000))
+        }
+        if hasOnlyLoad {
+            (snapshotsKept, sessionTicks) = (pick(1, 3), pick(2, 6, 16))
+            if random.below(2) == 0 { (snapCount, snapshotMicroseconds) = (4, 0) }
+            return
+        }
+        if random.below(5) == 0 { voters = pick(2, 4, 4, 6) }
+        guard random.below(4) == 0, voters > 2, grouping == .majority,
+            !(reconfigures || grows || losesDisks || damagesFiles || observerMasters)
+        else { return }
+        (addsVoterByHand, removesVoterByHand) = pick((true, false), (false, true))
     }
 
     /// The size of a large value. It exceeds the size of the small requests that `RequestThrottle`

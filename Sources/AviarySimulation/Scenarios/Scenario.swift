@@ -36,6 +36,11 @@ package struct Scenario: Sendable {
         case cut(Int, Int, for: Int64)
         case stallDisk(Target, for: Int64)
         case failPower
+        case stop(Target, for: Int64)
+        case block(from: Int, to: Int, for: Int64)
+        case delete(Target, file: String)
+        case editList(Target)
+        case reconfigure(voters: [Int])
     }
 
     enum Target: Hashable, Sendable {
@@ -78,7 +83,10 @@ package struct Scenario: Sendable {
             }
             seeds = from..<to
         case ("set", 2):
-            guard let value = Int(rest[1]), Knobs.canSet(rest[0], to: value) else { return false }
+            let grouping = Knobs.Grouping.allCases.firstIndex { $0.rawValue == rest[1] }
+            guard let value = rest[0] == "grouping" ? grouping : Int(rest[1]),
+                Knobs.canSet(rest[0], to: value)
+            else { return false }
             settings.append((name: rest[0], value: value))
         case ("at", 2...):
             guard let time = Int64(rest[0]), let fault = Fault(Array(rest.dropFirst())) else {
@@ -117,10 +125,21 @@ extension Scenario.Fault {
             self = .failPower
             return
         }
+        if words.count == 2, words[0] == "reconfigure" {
+            let voters = words[1].split(separator: ",").map { (Int($0) ?? 0) - 1 }
+            guard let lowest = voters.min(), lowest >= 0 else { return nil }
+            self = .reconfigure(voters: voters)
+            return
+        }
+        if words.count == 3, words[0] == "delete", let target = Scenario.Target(words[1]) {
+            self = .delete(target, file: words[2])
+            return
+        }
         if words.count == 2, let target = Scenario.Target(words[1]) {
             switch words[0] {
             case "crash": self = .crash(target)
             case "kill": self = .kill(target)
+            case "edit": self = .editList(target)
             case "copy": self = .backUp(target)
             case "empty": self = .replaceDisk(target, .empty)
             case "restore": self = .replaceDisk(target, .backup)
@@ -142,6 +161,10 @@ extension Scenario.Fault {
         case ("throttle", let target?) where words.count == 4: self = .throttle(target, for: time)
         case ("mute", let target?) where words.count == 4: self = .mute(target, for: time)
         case ("stall", let target?) where words.count == 4: self = .stallDisk(target, for: time)
+        case ("stop", let target?) where words.count == 4: self = .stop(target, for: time)
+        case ("block", .member(let one)?) where words.count == 5:
+            guard let other = Int(words[2]), other > 0 else { return nil }
+            self = .block(from: one, to: other - 1, for: time)
         case ("cut", .member(let one)?) where words.count == 5:
             guard let other = Int(words[2]), other > 0 else { return nil }
             self = .cut(one, other - 1, for: time)

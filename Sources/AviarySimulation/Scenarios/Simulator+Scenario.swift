@@ -32,6 +32,20 @@ extension Simulator {
             if let index = find(target) { mute(index, until: now + length) }
         case .damage(let target): if let index = find(target) { damageFiles(of: index) }
         case .failPower: failPower()
+        case .stop(let target, let length):
+            guard let index = find(target) else { return }
+            stop(index)
+            members[index].downUntil = now + length
+            schedule(.start(index), in: length)
+        case .block(let one, let other, let length):
+            guard members.indices.contains(one), members.indices.contains(other) else { return }
+            cut(one, other, until: now + length, isOneWay: true, breaks: false)
+        case .delete(let target, let file):
+            if let index = find(target) { damageFiles(of: index, deleting: file) }
+        case .editList(let target): if let index = find(target) { editList(of: index) }
+        case .reconfigure(let voters):
+            let client = clients.first { $0.phase == .established && $0.pending.isEmpty }
+            client?.ask(.reconfigure(voters: voters, observers: []), self)
         }
     }
 
@@ -50,7 +64,7 @@ extension Knobs {
             "batchBytes": \.batchBytes, "writeWindowBytes": \.writeWindowBytes,
             "historyLimit": \.historyLimit, "snapCount": \.snapCount,
             "snapshotsKept": \.snapshotsKept, "linkDelayMicroseconds": \.linkDelay,
-            "busyReaders": \.busyReaders,
+            "busyReaders": \.busyReaders, "firstClientMicroseconds": \.firstClientAt,
             "diskDelayMicroseconds": \.diskDelay, "thinkTimeMicroseconds": \.thinkTime,
             "pipelineDepth": \.pipelineDepth, "sessionTicks": \.sessionTicks,
             "faultTicks": \.faultTicks, "faultGapMicroseconds": \.faultGap,
@@ -78,6 +92,9 @@ extension Knobs {
             "joinsOnly": \.joinsOnly,
             "transfersLeader": \.transfersLeader, "hasOnlyLoad": \.hasOnlyLoad,
             "hasIdleClient": \.hasIdleClient, "keeperExtensions": \.keeperExtensions,
+            "reordersSectors": \.reordersSectors, "addsVoterByHand": \.addsVoterByHand,
+            "removesVoterByHand": \.removesVoterByHand,
+            "reconfiguresAtRandom": \.reconfiguresAtRandom,
         ]
     }
 
@@ -85,6 +102,7 @@ extension Knobs {
         if switches[name] != nil || ApacheHabit(rawValue: name) != nil {
             return value == 0 || value == 1
         }
+        if name == "grouping" { return Grouping.allCases.indices.contains(value) }
         let isLarge = value > 0 || name == "observers" || name == "snapshotsKept"
         let isOther = ["tickMilliseconds", "initLimit", "syncLimit", "endOfEpoch"].contains(name)
         return (settable[name] != nil || isOther) && isLarge && value >= 0 && value < 1 << 31
@@ -100,6 +118,7 @@ extension Knobs {
         if name == "realTimeouts", value == 1 { useRealTimeouts(tick: 2_000_000) }
         if name == "hasOnlyLoad", value == 1 { useOnlyLoad() }
         if name == "tickMilliseconds" { tick = Int64(value) * 1000 }
+        if name == "grouping" { grouping = Grouping.allCases[value] }
         if name == "initLimit" { initLimit = Int64(value) }
         if name == "syncLimit" { syncLimit = Int64(value) }
         if name == "endOfEpoch" { endOfEpoch = UInt32(value) }

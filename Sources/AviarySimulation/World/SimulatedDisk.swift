@@ -48,6 +48,10 @@ final class SimulatedDisk {
     var unreadable: Set<String> = []
     /// An injected bug (see `Sabotage`): fsync does nothing.
     var ignoresSyncs = false
+    /// Whether a crash keeps any subset of a write's sectors, instead of a prefix of its bytes.
+    var reordersSectors = false
+    /// Whether the power fails during the next fsync.
+    var losesPowerInSync = false
 
     static let crash = StorageError(.failed, "the simulation pulled the plug")
     static let fault = StorageError(.failed, "the simulation broke the disk")
@@ -103,6 +107,12 @@ final class SimulatedDisk {
     private func crashed(_ inode: Inode) -> Inode {
         if inode.changes.isEmpty && !inode.hasLost { return inode }
         var bytes = inode.durable
+        if reordersSectors {
+            for change in inode.changes.flatMap(Self.sectors) where random.below(3) > 0 {
+                Self.apply(change, to: &bytes)
+            }
+            return Inode(bytes: bytes, durable: bytes)
+        }
         let kept = random.below(inode.changes.count + 1)
         for var change in inode.changes.prefix(kept) {
             if case .write(let data, let offset) = change, random.below(3) == 0 {
@@ -111,6 +121,16 @@ final class SimulatedDisk {
             Self.apply(change, to: &bytes)
         }
         return Inode(bytes: bytes, durable: bytes)
+    }
+
+    private static let sectorBytes = TornBatch.sectorBytes
+
+    private static func sectors(of change: Change) -> [Change] {
+        guard case .write(let data, let offset) = change else { return [change] }
+        return stride(from: -(offset % sectorBytes), to: data.count, by: sectorBytes).map {
+            let part = ($0..<$0 + sectorBytes).clamped(to: data.indices)
+            return .write(Array(data[part]), at: offset + part.lowerBound)
+        }
     }
 
     private static func apply(_ change: Change, to bytes: inout [UInt8]) {
@@ -219,6 +239,7 @@ extension SimulatedDisk {
     }
 
     fileprivate func sync(_ file: String) throws(StorageError) {
+        if losesPowerInSync { operationsLeft = 0 }
         try spend()
         if ignoresSyncs { return }
         let inode = try inode(file)

@@ -9,7 +9,7 @@ import Zab
 final class SimulatedMember {
     let index: Int
     let settings: ServerSettings
-    let quorum: QuorumSettings
+    var quorum: QuorumSettings
     let disk: SimulatedDisk
     /// The disk that holds the log: `disk` itself, unless the log has a separate disk.
     let logDisk: SimulatedDisk
@@ -19,6 +19,8 @@ final class SimulatedMember {
     var server: LiveServer?
     /// Incremented at each start, so that events for an earlier process can be ignored.
     var life = 0
+    /// The member does not start before this time.
+    var downUntil: Int64 = 0
     var clock: SimulatedClock
     /// When the member's pause ends; nil if it is not paused.
     var pausedUntil: Int64?
@@ -39,6 +41,8 @@ final class SimulatedMember {
     /// the next start.
     var damage: Zxid?
     var wasDamaged = false
+    /// The times at which the entries of the log's unsynced batch were proposed, in milliseconds.
+    var batchTimes: [Int64] = []
     /// Whether the damage changed the epoch files or the `recovering` marker.
     var hasOtherEpochs = false
     /// Whether the member has a restored disk or another ensemble's disk, and has not served since
@@ -56,6 +60,7 @@ final class SimulatedMember {
         logDisk =
             knobs.separateLogDisk
             ? SimulatedDisk(directory: "log\(index + 1)", seed: ~diskSeed) : disk
+        for disk in disks { disk.reordersSectors = knobs.reordersSectors }
     }
 
     var disks: [SimulatedDisk] { logDisk === disk ? [disk] : [disk, logDisk] }
@@ -138,6 +143,7 @@ final class LiveServer {
     /// Whether the server found the `recovering` file at startup. A crash may have prevented the
     /// file's removal.
     var hadRecoveringFile = false
+    var hadTornMarker = false
     // The snapshot thread.
     var snapshots: Deque<TreeSnapshot> = []
     var isSnapshotBusy = false

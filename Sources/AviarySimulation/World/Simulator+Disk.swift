@@ -69,7 +69,8 @@ extension Simulator {
     private func isGathered(_ order: StepEffects.Disk) -> Bool {
         switch order {
         case .append, .rollLog, .writeSnapshot, .noteCommitted: true
-        case .quarantine, .finishRecovery, .saveEpochs, .saveSummary, .saveMembership, .truncate,
+        case .quarantine, .finishRecovery, .saveEpochs, .saveSummary, .saveLeaderVoters,
+            .saveMembership, .truncate,
             .installSnapshot, .noteEnsembleExists:
             false
         }
@@ -79,6 +80,7 @@ extension Simulator {
         try server.log.flush()
         guard let zxid = server.unflushed else { return }
         server.unflushed = nil
+        members[server.member].batchTimes.removeAll(keepingCapacity: true)
         checker.persisted(upTo: zxid, by: server.member)
         if zxid > server.acknowledged { report(.persisted(zxid), to: server) }
     }
@@ -92,6 +94,8 @@ extension Simulator {
             server.log.append(
                 zxid: proposal.zxid, payload: proposal.bytes.readableBytesSpan)
             server.unflushed = proposal.zxid
+            var reader = JuteReader(proposal.bytes.readableBytesSpan)
+            members[server.member].batchTimes.append((try? TxnHeader(from: &reader))?.time ?? 0)
         case .rollLog: try server.log.roll()
         case .writeSnapshot(let snapshot):
             try flush(server)
@@ -107,9 +111,9 @@ extension Simulator {
                 try EpochFiles.save(accepted: accepted, current: current, in: &files)
             }
             report(.epochsSaved, to: server)
-        case .saveSummary(let summary):
-            if let id = summary.history { historyIDs.insert(id.value) }
-            try server.state.save(summary, in: &files)
+        case .saveSummary(let summary): try server.state.save(summary, in: &files)
+        case .saveLeaderVoters(let list):
+            try ServerListFile.leaderVoters.save(list, in: &files)
         case .saveMembership(let membership):
             try server.state.save(membership, in: &files)
             members[server.member].membership = membership
@@ -191,7 +195,10 @@ extension Simulator {
             try server.store.write(snapshot)
             statistics[.snapshotsWritten] += 1
             note("\(members[server.member].id) has written a snapshot of \(snapshot.zxid)")
-            if knobs.snapshotsKept > 0 { try server.store.purge(keeping: knobs.snapshotsKept) }
+            if knobs.snapshotsKept > 0 {
+                let needed = sabotage == .purgesNeededLog ? nil : server.core.neededLog
+                try server.store.purge(keeping: knobs.snapshotsKept, sparingLogAfter: needed)
+            }
         } catch {
             note("\(members[server.member].id) has not written a snapshot: \(error.message)")
         }

@@ -10,7 +10,7 @@ extension Simulator {
 
     func start(_ index: Int) {
         let member = members[index]
-        guard member.server == nil else { return }
+        guard member.server == nil, member.downUntil <= now else { return }
         if let until = member.pausedUntil { return schedule(.start(index), at: until) }
         member.life += 1
         // The power may fail again during startup.
@@ -49,7 +49,10 @@ extension Simulator {
             recovery: recovery)
         settings.former = try FormerMembers(in: SimulatedFiles(disk: member.disk))
         settings.mayReconfigure = knobs.reconfigures
-        settings.isMeantToBeEmpty = isAlone || sabotage == .createsTreesAtOnce
+        if isAlone || sabotage == .createsTreesAtOnce {
+            settings.bootstrap = BootstrapPolicy(emptyDisk: .new)
+        }
+        settings.preallocates = knobs.preallocateBytes > 0
         settings.checksLineage = sabotage != .ignoresGaps && sabotage != .ignoresLostTails
         return settings
     }
@@ -59,6 +62,7 @@ extension Simulator {
         var logFiles = SimulatedFiles(disk: member.logDisk)
         var startup = MemberStartup(try startupSettings(of: member))
         let hadRecoveringFile = try files.contains(RecoveringFile.name)
+        let hadTornMarker = try files.contains(TornBatch.marker)
         member.logDisk.ignoresSyncs = sabotage == .countsUnsynced
         defer { member.logDisk.ignoresSyncs = false }
         let tree = try startup.recover(snapshots: &files, logs: &logFiles)
@@ -68,7 +72,8 @@ extension Simulator {
         let log = TransactionLog(
             files: SimulatedFiles(disk: member.logDisk), preallocateBytes: knobs.preallocateBytes,
             sizeLimitBytes: knobs.logSizeLimitBytes, lastZxid: tree.lastProcessedZxid)
-        let recovered = withInjectedBug(startup.recovered)
+        var recovered = withInjectedBug(startup.recovered)
+        if sabotage == .forgetsLeaderList { recovered.leaderVoters = member.quorum.ensemble.voters }
         var quorum = member.quorum
         quorum.ensemble = startup.membership.committed
         quorum.proposedEnsemble = startup.membership.proposed
@@ -84,6 +89,7 @@ extension Simulator {
             randomSeed: random.next(), at: time)
         let server = LiveServer(member, core: core, state: startup.state, log: log, store: store)
         server.hadRecoveringFile = hadRecoveringFile
+        server.hadTornMarker = hadTornMarker
         return server
     }
 
@@ -93,7 +99,13 @@ extension Simulator {
     func crash(_ index: Int) {
         let member = members[index]
         guard let server = member.server else { return }
-        if oneIn(2) { writeSome(server) }
+        if knobs.reordersSectors, !oneIn(4) {
+            member.logDisk.losesPowerInSync = true
+            writeOrders(server, limit: .max)
+            member.logDisk.losesPowerInSync = false
+        } else if oneIn(2) {
+            writeSome(server)
+        }
         stop(index, losesPower: !(knobs.killsProcesses && oneIn(2)))
     }
 
@@ -161,9 +173,9 @@ extension Simulator {
         let member = members[server.member]
         let (before, wasRecovering) = (server.core.role, server.core.dataCondition.isRecovering)
         body(&server.core, member.now(at: now), &server.effects)
-        // A running member may start recovering only when it switches to a different history.
+        // A member that has served may start recovering only to switch to a different history.
         if !wasRecovering, server.core.dataCondition.isRecovering {
-            if !mayHaveTwoHistories, historyIDs.count < 2 {
+            if !mayHaveTwoHistories, !checker.replicas[server.member].isRecovering {
                 fail(.recovery, "\(member.id) distrusts the only history")
             }
             checker.mayLoseData(server.member)

@@ -70,7 +70,10 @@ enum FileCopy {
         in source: borrowing Source
     ) throws(StorageError) -> [FileEntry] {
         let entries = try source.list()
-        return (EpochFiles.names + [HistoryFile.name, LineageFile.name, RecoveringFile.name])
+        return
+            (EpochFiles.names + [
+                HistoryFile.name, LineageFile.name, RecoveringFile.name, TornBatch.marker,
+            ])
             .compactMap { name in entries.first { $0.name == name } }
     }
 }

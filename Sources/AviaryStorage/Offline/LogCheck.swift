@@ -98,6 +98,16 @@ package struct LogCheck: Hashable, Sendable {
         } catch {
             if error.code != .corrupt { throw error }
             contentEnd = error.offset ?? reader.offset
+            let context = TornBatch.Context(currentEpoch: 0, preallocates: false)
+            if isLast, contentEnd > 0,
+                try TornBatch.begins(
+                    at: contentEnd, of: log, after: previous ?? .zero, context, in: files)
+            {
+                return add(
+                    .damaged, at: contentEnd, error.finding,
+                    "a member may truncate this as a torn batch; `aviary data verify ZOO_CFG` shows what a start would do"
+                )
+            }
             add(
                 .damaged, at: contentEnd, error.message,
                 "a start that needs this log is refused")

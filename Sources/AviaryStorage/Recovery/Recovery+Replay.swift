@@ -7,7 +7,7 @@ package struct LogRepair: Hashable, Sendable {
     package enum Action: Hashable, Sendable {
         /// The log has no entry.
         case remove
-        /// The last entry was only partially written.
+        /// The last entry or batch was only partially written.
         case cut
         /// Only the end mark of the last entry is missing; `offset` is just past it.
         case mark
@@ -60,7 +60,10 @@ extension Recovery {
         for log in logs.dropFirst(start) {
             if let limit = settings.limit, tree.lastProcessedZxid >= limit { break }
             self.logs.append(ReplayedLog(name: log.name))
-            ends.append(LogEnd(log: log, repair: try replay(log, into: &tree, files)))
+            ends.append(
+                LogEnd(
+                    log: log, repair: try replay(log, isLast: log == logs.last, into: &tree, files))
+            )
         }
         return try repairs(of: ends, in: files.directory)
     }
@@ -92,17 +95,36 @@ extension Recovery {
     }
 
     private mutating func replay<Files: FileSystem & ~Copyable>(
-        _ log: LogFile, into tree: inout DataTree, _ files: borrowing Files
+        _ log: LogFile, isLast: Bool, into tree: inout DataTree, _ files: borrowing Files
     ) throws(StorageError) -> LogRepair? {
         let limit = settings.limit ?? Zxid(.max)
         var reader = LogReader(log)
-        return try reader.readAll(files) { entry, offset, reader throws(StorageError) in
-            if entry.header.zxid > limit { return false }
-            if settings.historyLimit > 0 { remember(entry.header.zxid, reader) }
-            try apply(entry, of: log, at: offset, to: &tree, files)
-            // Stop at the limit: later entries may be corrupt.
-            return entry.header.zxid < limit
+        var previous = Zxid(log.zxid.rawValue - 1)
+        var failure: StorageError?
+        do throws(StorageError) {
+            let repair = try reader.readAll(files) { entry, offset, reader throws(StorageError) in
+                if entry.header.zxid > limit { return false }
+                if settings.historyLimit > 0 { remember(entry.header.zxid, reader) }
+                try apply(entry, of: log, at: offset, to: &tree, files)
+                previous = entry.header.zxid
+                // Stop at the limit: later entries may be corrupt.
+                return entry.header.zxid < limit
+            }
+            if repair?.action != .cut { return repair }
+        } catch {
+            guard error.code == .corrupt, error.offset == reader.offset else { throw error }
+            failure = error
         }
+        // A later log, a later snapshot or a later commit point shows that the entry was synced.
+        let last = tree.lastProcessedZxid
+        if isLast, let context = settings.tornBatches, previous >= last, last >= recordedCommit,
+            last >= recordedEnd(before: UInt32(truncatingIfNeeded: context.currentEpoch))
+        {
+            hasTornBatch = try TornBatch.begins(
+                at: reader.offset, of: log, after: last, context, in: files)
+        }
+        if let failure, !hasTornBatch { throw failure }
+        return LogRepair(action: .cut, log: log, offset: reader.offset)
     }
 
     /// Adds an entry to the in-memory tail of the log, which becomes `history`.
@@ -145,13 +167,18 @@ extension Recovery {
         settings.summary?.lineage.end(before: epoch) ?? .zero
     }
 
+    /// The last transaction that the lineage file records as committed.
+    private var recordedCommit: Zxid {
+        guard let noted = settings.summary?.committed else { return .none }
+        return noted.counter > 0 ? noted : recordedEnd(before: noted.epoch)
+    }
+
     /// Throws if the logs end before the commit point in the lineage file. Without this check,
     /// losing the end of a log would look like an unacknowledged write.
     func checkCommitted<Files: FileSystem & ~Copyable>(
         _ last: Zxid, _ files: borrowing Files
     ) throws(StorageError) {
-        guard let noted = settings.summary?.committed else { return }
-        let committed = noted.counter > 0 ? noted : recordedEnd(before: noted.epoch)
+        let committed = recordedCommit
         guard last < committed else { return }
         throw StorageError(
             .missing,
@@ -199,8 +226,9 @@ extension Recovery {
         try FileCopy.copy(repair.offset..<end, of: repair.log, to: copy, in: &files)
         try files.syncDirectory()
         guard try shorten(repair, &files) else { return }
+        let what = hasTornBatch ? "batch" : "entry, which was never acknowledged,"
         notes.append(
-            "truncated a torn entry, which was never acknowledged, from \(name) at "
+            "truncated a torn \(what) from \(name) at "
                 + "offset \(repair.offset); kept it as \(copy)")
     }
 

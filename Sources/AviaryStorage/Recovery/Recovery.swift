@@ -26,6 +26,9 @@ package struct Recovery: Sendable {
         /// The history recorded in the member's lineage file. The logs must contain every
         /// transaction that it records as committed.
         package var summary: LogSummary?
+        /// Set if a torn batch is truncated instead of counting as damage. That needs the commit
+        /// point in `summary`, and other voters that may have the batch.
+        var tornBatches: TornBatch.Context?
         /// Recovery fails once the tree takes about this much memory.
         package var maximumTreeBytes = Int.max
         /// A clock in milliseconds, for timing the phases.
@@ -62,6 +65,8 @@ package struct Recovery: Sendable {
     package internal(set) var logs: [ReplayedLog] = []
     /// The repairs that the last log needs before the server can append.
     package private(set) var repairs: [LogRepair] = []
+    /// Whether the `repairs` truncate a `TornBatch`.
+    var hasTornBatch = false
     var digests = DigestCheck()
     var recent: RecentEntries
     /// The newest snapshot, if it was skipped.
@@ -90,6 +95,7 @@ package struct Recovery: Sendable {
         try checkPlaces(files, logFiles)
         try completeReplacement(&files, &logFiles)
         var tree = try decide(files, logFiles)
+        if hasTornBatch { try TornBatch.mark(in: &files) }
         try carryOut(repairs, &logFiles)
         try removeUnfinished(&files)
         finish(&tree)

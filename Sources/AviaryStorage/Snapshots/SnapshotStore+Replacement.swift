@@ -99,12 +99,14 @@ extension SnapshotStore where Files: ~Copyable {
         }
     }
 
-    /// Deletes all replaced files to free disk space.
+    /// Deletes all replaced files, and the logs that were kept for a learner, to free disk space.
     ///
     /// - Returns: whether any files were deleted.
     package mutating func freeDiskSpace() throws(StorageError) -> Bool {
         let hadSnapshots = try ReplacedFiles.removeAll(&files)
-        return try ReplacedFiles.removeAll(&logFiles) || hadSnapshots
+        let logs = LogFile.sorted(try logFiles.list()).filter(exchange(&spared, with: []).contains)
+        for log in logs { try logFiles.remove(log.name) }
+        return try ReplacedFiles.removeAll(&logFiles) || hadSnapshots || !logs.isEmpty
     }
 
     /// Recovers from disk, as at startup.

@@ -1,5 +1,5 @@
 package import AviaryCore
-import AviaryWire
+package import AviaryWire
 
 /// The snapshots of a data directory, and the logs that recovery from them needs.
 package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
@@ -12,6 +12,8 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
     /// deletes them instead of keeping them as `ReplacedFiles`. Initially zero, because an empty
     /// tree is not worth keeping either.
     var received = Zxid.zero
+    /// The logs that the last purge kept only for a learner.
+    var spared: [LogFile] = []
     let compression: SnapshotCompression
 
     package init(
@@ -22,6 +24,8 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
         self.logFiles = logFiles
         self.compression = compression
     }
+
+    package var logDirectory: String { logFiles.directory }
 
     /// Writes a snapshot atomically.
     ///
@@ -50,7 +54,14 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
     ///
     /// Source: PurgeTxnLog, ZooKeeper 3.9.5. Deviation: a snapshot counts as valid only if its
     /// checksum is right.
-    package mutating func purge(keeping count: Int) throws(StorageError) {
+    ///
+    /// - Parameters:
+    ///   - needed: the zxid after which a learner still needs the log. Those logs are kept too, as
+    ///     long as more space is free than they take, and enough for two more snapshots and logs.
+    ///   - freeBytes: the free space on the log's disk.
+    package mutating func purge(
+        keeping count: Int, sparingLogAfter needed: Zxid? = nil, freeBytes: Int = .max
+    ) throws(StorageError) {
         precondition(count > 0, "a purge leaves at least one snapshot")
         try ReplacedFiles.purge(&files)
         if logFiles.directory != files.directory { try ReplacedFiles.purge(&logFiles) }
@@ -65,7 +76,12 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
             try files.remove(snapshot.name)
         }
         let logs = LogFile.sorted(try logFiles.list())
-        for log in LogFile.before(oldest, in: logs) { try logFiles.remove(log.name) }
+        let obsolete = LogFile.before(oldest, in: logs)
+        spared = Array(obsolete.dropFirst(LogFile.before(needed ?? oldest, in: logs).count))
+        let snapshotBytes = logFiles.directory == files.directory ? kept[0].size : 0
+        let reserve = 2 * (snapshotBytes + (logs.map(\.size).max() ?? 0))
+        if freeBytes < max(reserve, spared.reduce(0) { $0 + $1.size }) { spared = [] }
+        for log in obsolete.dropLast(spared.count) { try logFiles.remove(log.name) }
     }
 
     /// A snapshot that cannot be read counts as corrupt.

@@ -24,7 +24,7 @@ package struct Epochs: Hashable, Sendable {
 /// If the log is ahead of `currentEpoch`, Apache's server starts only if `currentEpoch.tmp` names
 /// the new epoch, so `announce` writes that file. Source: QuorumPeer.loadDataBase, ZooKeeper 3.9.5.
 package enum EpochFiles {
-    private static let current = "currentEpoch"
+    static let current = "currentEpoch"
     static let accepted = "acceptedEpoch"
     /// The file that holds the log's epoch while the log is ahead of `currentEpoch`.
     private static let announced = "currentEpoch.tmp"
@@ -211,7 +211,8 @@ package enum EpochFiles {
     ) throws(StorageError) {
         var leftovers = [
             current, accepted, announced, member, LineageFile.name, HistoryFile.name,
-            RecoveringFile.name, SupportersFile.name,
+            RecoveringFile.name, TornBatch.marker, ServerListFile.leaderVoters.name,
+            ServerListFile.supporters.name,
         ]
         .map(Files.unfinishedName)
         leftovers.append("\(accepted).tmp")

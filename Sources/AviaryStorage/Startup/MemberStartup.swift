@@ -21,8 +21,9 @@ package struct MemberStartup: Sendable {
         package var mayReconfigure = false
         /// `discardMembership`.
         package var discardedMembership: String?
-        /// Whether an `initialize` file says that the database is intentionally empty.
-        package var isMeantToBeEmpty = false
+        package var bootstrap = BootstrapPolicy()
+        /// Whether `preAllocSize` is above zero.
+        package var preallocates = false
         /// Whether the logs are compared with the lineage. Only a simulation turns this off.
         package var checksLineage = true
 
@@ -58,7 +59,7 @@ package struct MemberStartup: Sendable {
     package var state: MemberState {
         MemberState(
             membership: membership, history: recovered.history, repair: repair,
-            recovery: settings.recovery)
+            settings: settings)
     }
 
     /// Reads the files, repairs what a crash has left behind, and persists the resulting state.
@@ -101,6 +102,19 @@ package struct MemberStartup: Sendable {
         }
     }
 
+    /// Determines only the `membership`, without changing any file. The tree is loaded only if it
+    /// may be the sole record of a reconfiguration.
+    package mutating func dryRunMembership<Files: FileSystem & ~Copyable>(
+        snapshots files: borrowing Files, logs logFiles: borrowing Files
+    ) throws(StorageError) {
+        let stored = try StoredMembership.load(from: files)
+        if stored == nil, settings.mayReconfigure {
+            _ = try dryRun(snapshots: files, logs: logFiles)
+        } else {
+            try resolveMembership(stored, logged: nil, hasData: files.contains(LineageFile.name))
+        }
+    }
+
     /// - Returns: whether another voter exists to repair from.
     private mutating func prepare<Files: FileSystem & ~Copyable>(in files: borrowing Files)
         throws(StorageError) -> Bool
@@ -115,6 +129,11 @@ package struct MemberStartup: Sendable {
         recovered.history = try HistoryFile.load(in: files)
         var checked = settings.recovery
         if hasPeers, settings.checksLineage { checked.summary = recovered.summary }
+        checked.trustsEmptyDatabase = settings.bootstrap.emptyDisk != .lost
+        if checked.summary != nil, let epoch = try EpochFiles.epoch(EpochFiles.current, in: files) {
+            checked.tornBatches = TornBatch.Context(
+                currentEpoch: epoch, preallocates: settings.preallocates)
+        }
         recovery = Recovery(checked)
         return hasPeers
     }
@@ -131,22 +150,11 @@ package struct MemberStartup: Sendable {
         recovered.floor = recovery.floor
         recovered.summary?.last = last
         recovered.proposals = recovery.history.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
-        let isEmpty = last <= .zero && epochs.current == 0 && !settings.isMeantToBeEmpty
-        // Without its lineage file, a member cannot detect that the end of its log was lost.
-        let lacksLineage = hasPeers && recovered.summary == nil && recovered.history != nil
-        if lacksLineage {
-            notes.append("the file lineage is missing or corrupt, so this member is recovering")
-        }
-        if try files.contains(RecoveringFile.name) || isEmpty || lacksLineage {
-            let hasSeenData = try RecoveringFile.saysEnsembleExists(in: files)
-            recovered.condition = .recovering(
-                hadData: settings.former != nil || lacksLineage || hasSeenData)
-        } else if hasPeers, !recovery.digests.notes.isEmpty {
-            recovered.condition = .suspect
-        }
+        recovered.condition = try condition(after: last, in: files, hasPeers: hasPeers)
         let stored = try StoredMembership.load(from: files)
         try noteCorruptFiles(stored, in: files)
-        resolveMembership(stored, tree)
+        try resolveMembership(stored, tree)
+        loadVoters(stored, in: files)
         let nonce = Lineage.Epoch.nonce(settings.recovery.hashSeed)
         if try StandaloneInterlude.hasWritten(upTo: last, in: files) {
             if let summary = recovered.summary {
@@ -170,6 +178,56 @@ package struct MemberStartup: Sendable {
         if beginsHistory { recovered.history = HistoryID(value: nonce) }
     }
 
+    private mutating func condition<Files: FileSystem & ~Copyable>(
+        after last: Zxid, in files: borrowing Files, hasPeers: Bool
+    ) throws(StorageError) -> DataCondition {
+        let isEmpty =
+            last <= .zero && recovered.currentEpoch == 0 && settings.bootstrap.emptyDisk != .new
+        // Without its lineage file, a member cannot detect that the end of its log was lost.
+        let lacksLineage = hasPeers && recovered.summary == nil && recovered.history != nil
+        if lacksLineage {
+            notes.append("the file lineage is missing or corrupt, so this member is recovering")
+        }
+        if try files.contains(RecoveringFile.name) || isEmpty || lacksLineage {
+            let hasSeenData = try RecoveringFile.saysEnsembleExists(in: files)
+            return .recovering(hadData: settings.former != nil || lacksLineage || hasSeenData)
+        }
+        let isSuspect = hasPeers && !recovery.digests.notes.isEmpty
+        if try files.contains(TornBatch.marker) || recovery.hasTornBatch {
+            notes.append(
+                "the log's last batch was torn, so this member defers to voters that still have it")
+            return isSuspect ? .recovering(hadData: true) : .torn
+        }
+        return isSuspect ? .suspect : .complete
+    }
+
+    /// Loads the voters of the last leader, and those that an operator has declared lost.
+    private mutating func loadVoters<Files: FileSystem & ~Copyable>(
+        _ stored: StoredMembership?, in files: borrowing Files
+    ) {
+        if settings.mayReconfigure {
+            // Until the first reconfiguration, an edited file overrules the stored members.
+            if let stored, membership.committed.version == .zero, stored.latest.version.counter == 0
+            {
+                recovered.leaderVoters = stored.committed.voters
+            }
+        } else if let voters = ServerListFile.leaderVoters.load(in: files) {
+            recovered.leaderVoters = voters
+        } else {
+            notes.append("ignoring the corrupt file \(ServerListFile.leaderVoters.name)")
+        }
+        guard let lost = ServerListFile.lostVoters.valid(in: recovered.currentEpoch).load(in: files)
+        else {
+            return notes.append(
+                "ignoring the expired or corrupt file \(ServerListFile.lostVoters.name); delete it")
+        }
+        recovered.lostVoters = lost
+        if lost.isEmpty { return }
+        notes.append(
+            "an operator has accepted the loss of these servers' data, so the next election does not wait for them: "
+                + lost.map(\.description).joined(separator: ", "))
+    }
+
     private mutating func startDamaged<Files: FileSystem & ~Copyable>(
         after error: StorageError, in files: borrowing Files, logs logFiles: borrowing Files,
         hasPeers: Bool
@@ -191,7 +249,7 @@ package struct MemberStartup: Sendable {
             hashSeed: settings.recovery.hashSeed, extendedTypes: settings.recovery.extendedTypes)
         let stored = try StoredMembership.load(from: files)
         try noteCorruptFiles(stored, in: files)
-        resolveMembership(stored, tree)
+        try resolveMembership(stored, tree)
         return tree
     }
 
@@ -213,6 +271,7 @@ package struct MemberStartup: Sendable {
     }
 
     private mutating func resolveMembership(_ stored: StoredMembership?, _ tree: borrowing DataTree)
+        throws(StorageError)
     {
         let text = tree.find(ReservedPath.config).flatMap { tree.data(of: $0) } ?? []
         var logged = try? EnsembleConfiguration(received: ByteString(text))
@@ -222,7 +281,13 @@ package struct MemberStartup: Sendable {
         {
             logged = nil
         }
-        let former = formerMembers(stored, hasData: tree.lastProcessedZxid > .zero)
+        try resolveMembership(stored, logged: logged, hasData: tree.lastProcessedZxid > .zero)
+    }
+
+    private mutating func resolveMembership(
+        _ stored: StoredMembership?, logged: EnsembleConfiguration?, hasData: Bool
+    ) throws(StorageError) {
+        let former = formerMembers(stored, hasData: hasData)
         if let former, stored == nil {
             notes.append(
                 "zoo.cfg predates the members in the file \(FormerMembers.name); using those: "
@@ -233,6 +298,10 @@ package struct MemberStartup: Sendable {
             logged: settings.mayReconfigure ? logged : nil,
             committed: max(recovered.summary?.committed ?? .zero, recovery.floor),
             discarding: settings.discardedMembership, notes: &notes)
+        let source =
+            former != nil && membership.latest.version.counter == 0 ? settings.former?.members : nil
+        try (source ?? membership).checkSameEnsemble(
+            as: settings.listed.committed, of: settings.server)
     }
 
     /// The former member list, which is used instead of `zoo.cfg` until an ensemble supplies a

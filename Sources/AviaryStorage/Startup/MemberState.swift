@@ -9,17 +9,16 @@ package struct MemberState: Sendable {
     private var history: HistoryID?
     /// The repair in progress; nil unless damaged files are being replaced.
     package private(set) var repair: Repair?
-    private var recovery: Recovery.Settings
+    private let settings: MemberStartup.Settings
 
     init(
         membership: StoredMembership, history: HistoryID?, repair: Repair?,
-        recovery: Recovery.Settings
+        settings: MemberStartup.Settings
     ) {
         self.membership = membership
         self.history = history
         self.repair = repair
-        self.recovery = recovery
-        self.recovery.historyLimit = 0
+        self.settings = settings
     }
 
     /// Moves damaged files aside, if not already done.
@@ -31,12 +30,14 @@ package struct MemberState: Sendable {
         try repair?.begin(in: &store)
     }
 
-    /// To be called once a recovering member has entered its leader's epoch.
+    /// To be called once a member with a marker has entered its leader's epoch.
     package mutating func finishRecovery<Files: FileSystem & ~Copyable>(in files: inout Files)
         throws(StorageError)
     {
         try files.removeDurably([StandaloneInterlude.name])
-        try files.removeDurably([RecoveringFile.name, Repair.marker])
+        try files.removeDurably([
+            RecoveringFile.name, Repair.marker, TornBatch.marker, ServerListFile.lostVoters.name,
+        ])
         repair = nil
     }
 
@@ -48,9 +49,18 @@ package struct MemberState: Sendable {
         throws(StorageError)
     {
         try LineageFile.save(summary, in: &files)
-        guard let id = summary.history, id != history else { return }
-        try HistoryFile.save(id, in: &files)
-        history = id
+        guard summary.history != history else { return }
+        if let id = summary.history {
+            try HistoryFile.save(id, in: &files)
+        } else {
+            try files.removeDurably([HistoryFile.name])
+        }
+        history = summary.history
+    }
+
+    /// Repeats the startup's check of `zoo.cfg`, for a member that was removed while it was down.
+    package func checkSameEnsemble() throws(StorageError) {
+        try membership.checkSameEnsemble(as: settings.listed.committed, of: settings.server)
     }
 
     package mutating func save<Files: FileSystem & ~Copyable>(
@@ -66,7 +76,9 @@ package struct MemberState: Sendable {
     package func recoverTree<Files: FileSystem & ~Copyable>(from store: inout SnapshotStore<Files>)
         throws(StorageError) -> DataTree
     {
-        var recovery = Recovery(recovery)
+        var settings = settings.recovery
+        settings.historyLimit = 0
+        var recovery = Recovery(settings)
         return try store.recover(with: &recovery)
     }
 }

@@ -6,19 +6,25 @@ package import Zab
 /// be stored with the data.
 ///
 /// The file has four paragraphs: a checksum of the rest, `addresses`, `committed` and `proposed`.
+/// The `voterLists` stand among the addresses, where earlier releases preserve them.
 package struct StoredMembership: Hashable, Sendable {
     /// Every address at which a member has ever been listed. If `zoo.cfg` lists none of these
     /// addresses, the data was copied to an ensemble on other hosts.
     package private(set) var addresses: Set<String> = []
+    /// Every list of voters that this member has used, as a line of addresses. Empty if that is
+    /// not known, as for the data of Apache or of an earlier release.
+    private var voterLists: Set<String> = []
     package private(set) var committed: EnsembleConfiguration
     package private(set) var proposed: EnsembleConfiguration?
 
     package static let name = "membership"
+    fileprivate static let voterListPrefix = "voters "
     private static let separator = "\n--\n"
     private static let maximumByteCount = 4 * EnsembleConfiguration.maximumTextBytes
 
     package init(committed: EnsembleConfiguration, proposed: EnsembleConfiguration? = nil) {
         self.committed = committed
+        voterLists = [committed.voterList]
         update(committed: committed, proposed: proposed)
     }
 
@@ -27,6 +33,7 @@ package struct StoredMembership: Hashable, Sendable {
         self.committed = committed
         self.proposed = proposed
         addresses.formUnion(committed.electionAddresses)
+        if !voterLists.isEmpty { voterLists.insert(committed.voterList) }
     }
 
     package var latest: EnsembleConfiguration { proposed ?? committed }
@@ -44,7 +51,9 @@ package struct StoredMembership: Hashable, Sendable {
         var stored = StoredMembership(
             committed: committed,
             proposed: try? EnsembleConfiguration(received: ByteString(String(parts[3]))))
-        stored.addresses.formUnion(parts[1].split(separator: "\n").map(String.init))
+        let lines = Set(parts[1].split(separator: "\n").map(String.init))
+        stored.voterLists = lines.filter { $0.hasPrefix(voterListPrefix) }
+        stored.addresses.formUnion(lines.subtracting(stored.voterLists))
         return stored
     }
 
@@ -52,7 +61,8 @@ package struct StoredMembership: Hashable, Sendable {
         to files: inout Files, named name: String = name
     ) throws(StorageError) {
         let text = [
-            addresses.sorted().joined(separator: "\n"), committed.text.description,
+            (addresses.sorted() + voterLists.sorted()).joined(separator: "\n"),
+            committed.text.description,
             proposed?.text.description ?? "",
         ].joined(separator: Self.separator)
         try files.replace(name, with: LineageFile.checksum(of: text) + Self.separator + text)
@@ -81,7 +91,9 @@ extension StoredMembership {
             let isCommitted = logged.version <= committed
             found.update(
                 committed: isCommitted ? logged : before, proposed: isCommitted ? nil : logged)
-            if stored == nil { found.addresses = logged.electionAddresses }
+            if stored == nil {
+                (found.addresses, found.voterLists) = (logged.electionAddresses, [])
+            }
         }
         let version = found.latest.version
         // A configuration's version is a zxid. If its counter is 0, no reconfig transaction
@@ -109,6 +121,7 @@ extension StoredMembership {
                     "zoo.cfg makes this the only voter, but its data is from an ensemble of \(found.committed.voters.count); if the others still run, there are two leaders"
                 )
             }
+            found.voterLists.formUnion(listed.voterLists)
             found.update(committed: listed.committed, proposed: listed.proposed)
             return found
         }
@@ -123,6 +136,31 @@ extension StoredMembership {
         return found
     }
 
+    /// Refuses a `zoo.cfg` that describes another ensemble: it makes this server a voter, names no
+    /// current voter, and is not a list that this member has used. Overriding such a file would
+    /// send the writes of the new ensemble's clients to the old ensemble.
+    func checkSameEnsemble(as listed: EnsembleConfiguration, of server: ServerID)
+        throws(StorageError)
+    {
+        let voters = (committed.members + latest.members).filter { !$0.isObserver }
+        let namesVoter = voters.contains { voter in listed.members.contains(where: voter.mayBeSame)
+        }
+        // Without a record of earlier lists, go by the ids: servers that join later get higher ones.
+        let looksOlder = listed.voters.allSatisfy { id in voters.contains { $0.id > id } }
+        let isOutdated = voterLists.isEmpty ? looksOlder : voterLists.contains(listed.voterList)
+        guard listed.voters.contains(server), !namesVoter, !isOutdated else { return }
+        let ids = { (list: EnsembleConfiguration) in
+            list.voters.map(\.description).joined(separator: ", ")
+        }
+        throw StorageError(
+            .misplaced,
+            "zoo.cfg describes an ensemble with the voters \(ids(listed)), but the data belongs to one with the "
+                + "voters \(ids(latest)). To stay with that ensemble, list its members in zoo.cfg. To split "
+                + "off a new one, remove this server from the old one, and start it once with "
+                + "discardMembership=\(latest.version.hexadecimal); see \"Split an ensemble\" in ensemble.md",
+            file: Self.name)
+    }
+
     package func isDiscarded(by setting: String?) -> Bool {
         setting?.lowercased().trimmingPrefix("0x") == latest.version.hexadecimal[...]
     }
@@ -133,9 +171,25 @@ extension StoredMembership {
 }
 
 extension EnsembleConfiguration {
-    fileprivate var electionAddresses: Set<String> {
-        Set(
-            members.flatMap(\.addresses).filter { !HostText.isWildcard(canonical: $0.host) }
-                .map { $0.electionText.lowercased() })
+    fileprivate var electionAddresses: Set<String> { Set(members.flatMap(\.electionAddresses)) }
+
+    fileprivate var voterList: String {
+        StoredMembership.voterListPrefix
+            + members.filter { !$0.isObserver }.flatMap(\.electionAddresses).sorted().joined(
+                separator: " ")
+    }
+}
+
+extension EnsembleConfiguration.Member {
+    fileprivate var electionAddresses: [String] {
+        addresses.filter { !HostText.isWildcard(canonical: $0.host) }.map {
+            $0.electionText.lowercased()
+        }
+    }
+
+    /// Compares two members by address, or by id if one has only a wildcard address.
+    fileprivate func mayBeSame(as other: Self) -> Bool {
+        let (own, theirs) = (electionAddresses, other.electionAddresses)
+        return own.isEmpty || theirs.isEmpty ? id == other.id : own.contains(where: theirs.contains)
     }
 }

@@ -53,6 +53,14 @@ package struct LogSummary: Hashable, Sendable {
     package var status: Status?
     /// The sender's history id. Sent only with a `status`.
     package var history: HistoryID?
+    /// The voters by which the sender's last leader counted quorums. Empty if they are unknown, or
+    /// if reconfiguration keeps the members' lists equal. Sent only with a `status`.
+    package var leaderVoters: [ServerID] = []
+    /// The voters whose data an operator has declared lost. Sent only with a `status`.
+    package var lostVoters: [ServerID] = []
+    /// In a vote for a candidate that is only proposed as a voter: the text of the proposed
+    /// configuration, which the receiver may lack. Sent only with a `status`.
+    package var proposedConfiguration: ByteString?
 
     package init(lineage: Lineage = Lineage(), last: Zxid, committed: Zxid) {
         self.lineage = lineage
@@ -95,6 +103,18 @@ extension LogSummary {
             incarnation: UInt64(bitPattern: try reader.readLong()))
         let (value, epoch) = (UInt64(bitPattern: try reader.readLong()), try reader.readLong())
         if value != 0 { history = HistoryID(value: value, epoch: epoch) }
+        guard reader.remaining >= 4 else { return }
+        leaderVoters = try Self.readServers(&reader)
+        lostVoters = try Self.readServers(&reader)
+        if reader.remaining >= 4 { proposedConfiguration = try reader.readString() }
+    }
+
+    private static func readServers(_ reader: inout JuteReader) throws(WireError) -> [ServerID] {
+        let count = try reader.readInt()
+        guard count >= 0, count <= reader.remaining / 8 else { throw .lengthOutOfBounds(count) }
+        var servers: [ServerID] = []
+        for _ in 0..<count { servers.append(ServerID(try reader.readLong())) }
+        return servers
     }
 
     func write(to buffer: inout ByteBuffer) {
@@ -109,5 +129,10 @@ extension LogSummary {
         buffer.writeInteger(status.standing.rawValue)
         buffer.writeBool(status.isNew)
         buffer.writeMultipleIntegers(status.incarnation, history?.value ?? 0, history?.epoch ?? 0)
+        for servers in [leaderVoters, lostVoters] {
+            buffer.writeInteger(Int32(servers.count))
+            for server in servers { buffer.writeInteger(server.rawValue) }
+        }
+        if let proposedConfiguration { buffer.writeJute(proposedConfiguration) }
     }
 }

@@ -16,8 +16,8 @@ extension FastLeaderElection {
         if incoming.state == .looking { established.removeVote(of: sender) }
         switch verdict(on: incoming, from: sender, at: now) {
         case .counts: break
-        case .notAVoter, .conflict, .obsolete: return
-        case .passedOver, .behind: return withdrawVote(of: sender, for: cast)
+        case .conflict, .obsolete: return
+        case .notAVoter, .passedOver, .behind: return withdrawVote(of: sender, for: cast)
         }
         if membership.isVoter, incoming.state == .looking, incoming.electionEpoch == round,
             vote.isBetter(than: cast.vote, in: membership.verifier)
@@ -27,7 +27,7 @@ extension FastLeaderElection {
         }
         if finalizeAt != nil {
             // Apache servers restart the finalize wait at each vote, so this server does too.
-            if incoming.summary == nil {
+            if !PeerCapabilities(incoming.summary).sendsSummaries {
                 finalizeAt = now.adding(milliseconds: settings.finalizeWait)
             }
             // Once a quorum agrees, only a better vote delays the decision.
@@ -84,7 +84,7 @@ extension FastLeaderElection {
     mutating func judge(at now: Instant, into effects: inout [Effect]) {
         let agreeing = tally.servers(agreeingWith: ownCast)
         guard !isAbstaining, vote.leader != Vote.nobody.leader,
-            membership.verifier.isQuorum(agreeing)
+            membership.verifier.isQuorum(agreeing), longerLogs(than: vote).isEmpty
         else { return }
         let isUnanimous = membership.verifier.voters.allSatisfy {
             agreeing.contains($0) || peers.unreachable.contains($0) || conflicts(with: $0)
@@ -108,7 +108,9 @@ extension FastLeaderElection {
             var unversioned = cast
             unversioned.version = 0
             tally.record(unversioned, of: sender)
-            if isSettled(cast, by: tally) { return decide(cast.vote, into: &effects) }
+            if isSettled(cast, by: tally), longerLogs(than: cast.vote).isEmpty {
+                return decide(cast.vote, into: &effects)
+            }
         }
         established.record(cast, of: sender)
         if isSettled(cast, by: established) || takesLeadersWord(cast, of: sender, at: now) {
@@ -137,11 +139,22 @@ extension FastLeaderElection {
     /// another leader.
     private func takesLeadersWord(_ cast: CastVote, of sender: ServerID, at now: Instant) -> Bool {
         cast.state == .leading && cast.vote.leader == sender && membership.isVoter
-            && own.standing == .complete && yieldsUntil == nil && position.peerEpoch > 0
-            && !peers.legacy.contains(sender) && !passesOver(sender, at: now)
+            && (own.standing == .complete ? position.peerEpoch > 0 : mayCopyData(from: cast))
+            && !isTorn && yieldsUntil == nil && !peers.isLegacy(sender)
+            && !passesOver(sender, at: now)
             && (startedAt.adding(milliseconds: settings.silenceLimit) <= now
                 || hasFailedToFollow && failed.passedOverUntil > now
                     && !failed.servers.contains(sender))
+    }
+
+    /// Whether a recovering voter may take a leader's word, as a newcomer must whose `zoo.cfg` lists
+    /// more voters than the leader's. Rule 3 keeps that safe. The leader needs a follower, since a
+    /// server that leads alone may have split off from the ensemble.
+    private func mayCopyData(from cast: CastVote) -> Bool {
+        let backers = established.servers(agreeingWith: cast)
+        return peers.capabilities[cast.vote.leader]?.appliesSafetyRules == true
+            && peers.summaries[cast.vote.leader]?.hasData == true && !hasConflict
+            && backers.count > 1 && membership.verifier.isQuorum(backers + [settings.server])
     }
 
     mutating func decide(_ vote: Vote, into effects: inout [Effect]) {

@@ -31,6 +31,10 @@ package struct FastLeaderElection: Hashable, Sendable {
     /// This server's epoch and last zxid when the election began.
     private(set) var position = Vote.nobody
     var peers = KnownPeers()
+    /// Whether this server's condition was `torn` when the election began.
+    var isTorn = false
+    /// Until when other voters may still be starting after the same power failure.
+    var startupWaitEnd = Instant(milliseconds: .min)
     /// The logical clock. It is kept across elections, but not across restarts.
     package var round: Int64 = 0
     package var state = Notification.State.looking
@@ -142,14 +146,23 @@ package struct FastLeaderElection: Hashable, Sendable {
 
     private mutating func deadlinePassed(at now: Instant, into effects: inout [Effect]) {
         if let finalizeAt {
-            if finalizeAt <= now { decide(vote, into: &effects) }
+            guard finalizeAt <= now else { return }
+            if longerLogs(than: vote).isEmpty {
+                decide(vote, into: &effects)
+            } else {
+                self.finalizeAt = nil
+            }
         } else if let yieldsUntil, yieldsUntil <= now, vote == .nobody {
             self.yieldsUntil = nil
             vote(in: round &+ 1, at: now, into: &effects)
         } else if let resendAt, resendAt <= now {
-            broadcast(into: &effects)
             interval = min(interval * 2, settings.voteInterval)
             self.resendAt = now.adding(milliseconds: interval)
+            if !isAbstaining, vote.leader == settings.server, isUnlisted {
+                vote(in: round &+ 1, at: now, into: &effects)
+            } else {
+                broadcast(into: &effects)
+            }
         }
     }
 
@@ -206,11 +219,27 @@ package struct FastLeaderElection: Hashable, Sendable {
         effects.append(.send(notification, to: sender))
     }
 
+    /// Checks the invariants that hold after every event while this server looks for a leader.
+    func checkInvariants() {
+        precondition(state == .looking, "a decided election has ended")
+        precondition(deadline != nil, "an undecided server repeats its vote")
+        precondition(!isAbstaining || finalizeAt == nil, "an abstaining voter elects nobody")
+        precondition(
+            own.standing != .damaged || initialVote.zxid < .zero,
+            "a damaged voter is not a candidate")
+    }
+
     var notification: Notification {
-        Notification(
+        var summary = own
+        if let proposed = membership.proposed, !membership.mayLead(vote.leader),
+            proposed.voters.contains(vote.leader)
+        {
+            summary.proposedConfiguration = proposed.text
+        }
+        return Notification(
             state: state, leader: vote.leader, zxid: vote.zxid, electionEpoch: round,
             peerEpoch: vote.peerEpoch, configuration: membership.committed.text,
-            summary: own.status == nil ? nil : own)
+            summary: own.status == nil ? nil : summary)
     }
 
     func broadcast(into effects: inout [Effect]) {

@@ -6,8 +6,7 @@ struct KnownPeers: Hashable, Sendable {
     private(set) var summaries: [ServerID: LogSummary] = [:]
     /// Each voter's latest vote in this election.
     var votes: [ServerID: Notification] = [:]
-    /// Voters that announce no `leaderTimeout`: Apache servers and early Aviary releases.
-    private(set) var legacy: Set<ServerID> = []
+    private(set) var capabilities: [ServerID: PeerCapabilities] = [:]
     /// Voters with no election connection.
     var unreachable: Set<ServerID> = []
     /// When a quorum of new voters may bootstrap an ensemble. Nil if bootstrapping with only a
@@ -16,30 +15,29 @@ struct KnownPeers: Hashable, Sendable {
 
     mutating func record(_ vote: Notification, from sender: ServerID) {
         // Apache servers reveal their log position only when they vote for themselves.
-        let earlier = legacy.contains(sender) ? summaries[sender] : nil
+        let earlier = isLegacy(sender) ? summaries[sender] : nil
         summaries[sender] = LogSummary(of: sender, in: vote) ?? earlier
         votes[sender] = vote
         unreachable.remove(sender)
-        if vote.summary?.leaderTimeout == nil {
-            legacy.insert(sender)
-        } else {
-            legacy.remove(sender)
-        }
+        capabilities[sender] = PeerCapabilities(vote.summary)
     }
+
+    /// Whether a voter is known to run Apache or an early Aviary release.
+    func isLegacy(_ server: ServerID) -> Bool { capabilities[server]?.hasHeartbeats == false }
 
     /// The attendance of the given servers, using `own` as this server's summary. A server that has
     /// not voted in this election counts as complete, since it may have recovered.
     func attendance(
         of servers: [ServerID], with own: LogSummary, of server: ServerID,
-        in verifier: QuorumVerifier
+        in membership: Membership
     ) -> Attendance {
         Attendance(
             servers.map { ($0, $0 == server ? own : votes[$0] == nil ? nil : summaries[$0]) },
-            in: verifier)
+            in: membership.verifier, isStatic: !membership.mayChange)
     }
 
     func hasLegacyVoters(in verifier: QuorumVerifier) -> Bool {
-        verifier.voters.contains(where: legacy.contains)
+        verifier.voters.contains(where: isLegacy)
     }
 
     func mayFound(at now: Instant) -> Bool { foundingAt.map { $0 <= now } ?? false }

@@ -52,20 +52,24 @@ extension FastLeaderElection {
         else { return .nobody }
         if isAbstaining { return Vote(leader: settings.server, zxid: .none, peerEpoch: 0) }
         let hasWeight = membership.verifier.weight(of: settings.server) > 0
-        return hasWeight && own.standing != .damaged && yieldsUntil == nil ? position : .nobody
+        return hasWeight && own.standing != .damaged && yieldsUntil == nil && !isUnlisted
+            ? position : .nobody
     }
 
     func mustAbstain(at now: Instant) -> Bool {
         guard membership.isVoter else { return false }
-        if lacksEnsembleToJoin { return true }
+        if lacksEnsembleToJoin || !foreignLists.isEmpty { return true }
         let attendance = attendance
+        if isTorn, !attendance.absent.isEmpty, now < startupWaitEnd { return true }
         if attendance.voters(.complete).contains(settings.server) { return false }
         let basis = attendance.basis(mayFound: peers.mayFound(at: now))
         // Even if the complete voters look like a quorum, stop abstaining once all voters are
         // LOOKING: they may have seen a proposed configuration under which they are not a quorum.
+        // The vote then stands, because a candidate may have won with it.
         let areAllLooking =
             attendance.absent.isEmpty && peers.votes.values.allSatisfy { $0.state == .looking }
-        return basis == nil || basis == .quorum && !areAllLooking || hasConflict
+        return basis == nil || isAbstaining && !attendance.needsRecoveringVoters && !areAllLooking
+            || hasConflict
     }
 
     /// This server, and the reachable voters that have voted in this election.
@@ -74,11 +78,54 @@ extension FastLeaderElection {
             $0 == settings.server || peers.votes[$0] != nil && !peers.unreachable.contains($0)
         }
         return peers.attendance(
-            of: responders, with: own, of: settings.server, in: membership.verifier)
+            of: responders, with: own, of: settings.server, in: membership)
+    }
+
+    /// The member list in a voter's latest vote; nil if its text is that of this server's list.
+    private func differingList(of voter: ServerID) -> EnsembleConfiguration? {
+        guard let text = peers.votes[voter]?.configuration, text != membership.committed.text
+        else { return nil }
+        return try? EnsembleConfiguration(received: text)
+    }
+
+    /// Whether this server needs the vote of a server whose `zoo.cfg` does not list it as a voter.
+    /// It then cannot win, and would only draw votes from a candidate that can.
+    var isUnlisted: Bool {
+        guard !membership.mayChange else { return false }
+        let present = attendance.present.map(\.id)
+        let listing = present.filter {
+            differingList(of: $0)?.voters.contains(settings.server) ?? true
+        }
+        return membership.verifier.isQuorum(present) && !membership.verifier.isQuorum(listing)
+    }
+
+    /// The voters that use the member list of another history, if this server has no transactions
+    /// by which a conflict would show. Neither side adopts the other's list (rule 8).
+    var foreignLists: [ServerID] {
+        guard own.last <= .zero, membership.mayChange, own.history != nil else { return [] }
+        let attendance = attendance
+        let differing = attendance.present.filter {
+            differingList(of: $0.id)?.hasSameVotes(as: membership.committed) == false
+        }
+        let withData = differing.compactMap(\.summary).filter { $0.last > .zero }
+        return !withData.isEmpty && withData.allSatisfy(own.hasOtherID) ? differing.map(\.id) : []
+    }
+
+    /// The reachable voters that may have this server's torn batch, which `vote`'s candidate lacks.
+    /// While there are any, this server does not help that candidate to a quorum (rule 9).
+    func longerLogs(than vote: Vote) -> [ServerID] {
+        guard isTorn else { return [] }
+        return attendance.present.filter { voter in
+            guard let summary = voter.summary else { return false }
+            return summary.last > max(vote.zxid, own.last) && summary.epoch >= vote.peerEpoch
+                && membership.mayLead(voter.id) && membership.verifier.weight(of: voter.id) > 0
+                && !conflicts(with: voter.id)
+        }.map(\.id)
     }
 
     var lacksEnsembleToJoin: Bool {
-        settings.joinsOnly && !attendance.present.contains { $0.summary?.hasData ?? true }
+        settings.bootstrap.partners == .nobody
+            && !attendance.present.contains { $0.summary?.hasData ?? true }
     }
 
     /// Whether any two of the voters in this election conflict.
@@ -101,8 +148,10 @@ extension FastLeaderElection {
         let others = membership.verifier.voters.filter {
             !peers.unreachable.contains($0) && !failed.servers[index...].contains($0)
         }
-        return peers.attendance(of: others, with: own, of: settings.server, in: membership.verifier)
-            .basis(mayFound: false) == .quorum
+        return !peers.attendance(
+            of: others, with: own, of: settings.server, in: membership
+        )
+        .needsRecoveringVoters
     }
 
     /// Whether this voter must run for leader although it is only in the proposed configuration.

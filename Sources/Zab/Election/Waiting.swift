@@ -3,8 +3,7 @@ package import AviaryWire
 extension QuorumPeer {
     /// Why the reachable voters cannot elect a leader, for reasons other than being too few.
     package enum Waiting: Hashable, Sendable {
-        /// Recovering voters do not count towards a quorum, so some of the absent voters are
-        /// needed.
+        /// Recovering voters vouch for no write, so some of the absent voters are needed.
         case voters(absent: [ServerID], recovering: [ServerID])
         /// No voter has data. At `until`, a quorum bootstraps the ensemble without the absent
         /// voters; nil means never.
@@ -16,6 +15,10 @@ extension QuorumPeer {
         case damaged([ServerID])
         /// The voters have different histories.
         case conflict
+        /// These voters have the member list of another ensemble.
+        case foreignLists([ServerID])
+        /// This server's last batch is torn, and the listed voters may still have it.
+        case tornBatch([ServerID])
     }
 }
 
@@ -24,6 +27,7 @@ extension FastLeaderElection {
     /// or voters are simply missing.
     var waiting: QuorumPeer.Waiting? {
         guard state == .looking else { return nil }
+        if !foreignLists.isEmpty { return .foreignLists(foreignLists) }
         if hasConflict { return .conflict }
         let attendance = attendance
         let absent = attendance.absent
@@ -31,10 +35,14 @@ extension FastLeaderElection {
             return .ensembleToJoin(absent: absent)
         }
         let recovering = attendance.voters(.recovering, .damaged)
-        guard attendance.basis(mayFound: false) == nil, !recovering.isEmpty else { return nil }
-        if absent.isEmpty { return .damaged(attendance.voters(.damaged)) }
+        guard attendance.basis(mayFound: false) == nil, !recovering.isEmpty else {
+            let holders = isTorn && isAbstaining ? absent : longerLogs(than: vote)
+            return holders.isEmpty ? nil : .tornBatch(holders)
+        }
+        let (awaited, damaged) = (attendance.awaited, attendance.voters(.damaged))
+        if awaited.isEmpty { return damaged.isEmpty ? nil : .damaged(damaged) }
         return attendance.areAllNew
             ? .founding(absent: absent, until: peers.foundingAt)
-            : .voters(absent: absent, recovering: recovering)
+            : .voters(absent: awaited, recovering: recovering)
     }
 }

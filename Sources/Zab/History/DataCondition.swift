@@ -7,6 +7,9 @@ package enum DataCondition: Hashable, Sendable {
     /// The log is complete, but the tree does not match its digests. Since the digests themselves
     /// may be wrong, the member still stands for election if nobody else is elected.
     case suspect
+    /// Startup has cut off a batch that reached the disk only in part. The member counts as
+    /// complete, but defers to voters that still have that batch, until it has entered an epoch.
+    case torn
     /// The member started without data, and has not entered an epoch since. `hadData` is true if
     /// the member is known not to be new.
     case recovering(hadData: Bool)
@@ -16,7 +19,7 @@ package enum DataCondition: Hashable, Sendable {
 
     package var standing: LogSummary.Standing {
         switch self {
-        case .complete, .suspect: .complete
+        case .complete, .suspect, .torn: .complete
         case .recovering: .recovering
         case .damaged: .damaged
         }

@@ -31,6 +31,10 @@ struct DurableState: Sendable {
     /// The configurations that elections and quorums use.
     private(set) var membership: Membership
     var condition: DataCondition
+    /// See `LogSummary.leaderVoters`.
+    private var leaderVoters: [ServerID]
+    /// See `Recovered.lostVoters`.
+    private var lostVoters: [ServerID]
     /// The last epoch in which this process has served.
     private(set) var servedEpoch: Int64?
     /// Whether the disk is more than a heartbeat behind. If so, commits do not wait for the disk.
@@ -52,7 +56,9 @@ struct DurableState: Sendable {
 
     init(_ recovered: QuorumPeer.Recovered, _ settings: QuorumSettings) {
         membership = settings.membership
+        leaderVoters = recovered.leaderVoters
         condition = recovered.condition
+        lostVoters = recovered.lostVoters
         leaderTimeout = settings.silenceLimit
         incarnation = settings.incarnation
         historyID = recovered.history
@@ -96,8 +102,11 @@ struct DurableState: Sendable {
     /// if the leader was lost during synchronization, and matches what a restart would compute. It
     /// is 0 after an interrupted bootstrap or repair.
     var historyEpoch: Int64 {
-        hasData && condition.standing != .damaged ? max(currentEpoch, Self.epoch(of: persisted)) : 0
+        summary.hasRank ? max(currentEpoch, Self.epoch(of: persisted)) : 0
     }
+
+    /// Whether a marker on disk has to be removed once this member has entered an epoch.
+    var hasMarker: Bool { condition.isRecovering || condition == .torn || !lostVoters.isEmpty }
 
     /// The summary of this member's log, as reported to other members.
     var summary: LogSummary {
@@ -115,6 +124,7 @@ struct DurableState: Sendable {
             }
         }
         summary.leaderTimeout = leaderTimeout
+        (summary.leaderVoters, summary.lostVoters) = (leaderVoters, lostVoters)
         summary.status = .init(condition.standing, isNew: isNew, incarnation: incarnation)
         return summary
     }
@@ -188,7 +198,7 @@ struct DurableState: Sendable {
         precondition(persisted >= end, "the history is safe before its epoch is named")
         save(Epochs(accepted: acceptedEpoch, current: epoch, isEntry: true), into: &effects)
         // Rule 1.
-        if condition.isRecovering { effects.append(.finishRecovery) }
+        if hasMarker { effects.append(.finishRecovery) }
     }
 
     /// Records that the ensemble exists: this empty member has received a vote from a server that
@@ -218,12 +228,13 @@ struct DurableState: Sendable {
     /// Adopts the lineage of the history that this member is about to receive or lead with. The
     /// lineage is persisted before any of that history.
     ///
-    /// - Parameter history: nil keeps the id that this member has.
+    /// - Parameter history: the leader's id. Nil deletes this member's id, because the others may
+    ///   draw a new one for the same history.
     mutating func join(
-        _ lineage: Lineage, history: HistoryID? = nil, into effects: inout [QuorumPeer.Effect]
+        _ lineage: Lineage, history: HistoryID?, into effects: inout [QuorumPeer.Effect]
     ) {
         self.lineage = lineage
-        historyID = history ?? historyID
+        historyID = history
         notedCommitted = committed
         var stored = LogSummary(lineage: lineage, last: appended, committed: committed)
         stored.history = historyID
@@ -235,7 +246,7 @@ struct DurableState: Sendable {
         if lineage.epochs.last?.number == epoch { return }
         var lineage = lineage
         lineage.enter(epoch, after: appended)
-        join(lineage, into: &effects)
+        join(lineage, history: nil, into: &effects)
     }
 
     /// Records that a quorum has entered this epoch. Everything in the tree is then committed,
@@ -323,7 +334,10 @@ struct DurableState: Sendable {
         guard let saving else { preconditionFailure("no epochs are being saved") }
         acceptedEpoch = saving.accepted
         currentEpoch = saving.current
-        if saving.isEntry, condition.isRecovering { condition = .complete }
+        if saving.isEntry {
+            if condition != .suspect { condition = .complete }
+            lostVoters = []
+        }
         self.saving = nil
     }
 
@@ -370,6 +384,17 @@ extension DurableState {
         let isNews = membership.commit(next, overrules: overrules)
         if isNews { announceMembers(into: &effects) }
         return isNews
+    }
+
+    /// Records the leader's member list, once this member has the leader's whole history.
+    mutating func noteLeaderList(
+        _ list: EnsembleConfiguration, into effects: inout [QuorumPeer.Effect]
+    ) {
+        // A reconfiguration would outdate the record, and the stored membership takes its place.
+        if membership.mayChange { leaderVoters = [] }
+        guard !membership.mayChange, leaderVoters != list.voters else { return }
+        leaderVoters = list.voters
+        effects.append(.saveLeaderVoters(leaderVoters))
     }
 
     /// Replaces the proposed configuration with the leader's.

@@ -60,7 +60,8 @@ extension LogSummary {
 
     /// The server's standing. Apache servers do not report one, and count as complete.
     var standing: Standing {
-        let isBlank = leaderTimeout != nil && last <= .zero && lineage.epochs.isEmpty
+        let isBlank =
+            PeerCapabilities(self).hasHeartbeats && last <= .zero && lineage.epochs.isEmpty
         return status?.standing ?? (isBlank ? .recovering : .complete)
     }
 
@@ -85,7 +86,8 @@ extension LogSummary {
     /// the nonce of the epoch that generated it, so the id can be compared in place of that nonce
     /// if the epoch is no longer in `other`'s lineage.
     private func rulesOutID(of other: LogSummary) -> Bool {
-        guard let id = other.establishedHistory else { return false }
+        guard let id = other.establishedHistory, !drewID(after: other), !other.drewID(after: self)
+        else { return false }
         if let own = establishedHistory { return own.value != id.value }
         let epoch = UInt32(truncatingIfNeeded: id.epoch)
         return other.lineage.nonce(of: epoch) == 0
@@ -93,18 +95,42 @@ extension LogSummary {
             && min(last, committed) > Zxid(epoch: id.epoch)
     }
 
-    /// Whether both summaries have a history id, established or not, and the ids differ.
+    /// Whether this id was drawn for an existing history, after the end of `other`'s log. It then
+    /// says nothing about that log, which may have an earlier id of the same history.
+    private func drewID(after other: LogSummary) -> Bool {
+        guard let history, other.last < Zxid(epoch: history.epoch),
+            let index = lineage.epochs.firstIndex(where: { $0.nonce == history.value })
+        else { return false }
+        return index > 0 || lineage.epochs[index].base > .zero
+    }
+
+    /// Whether the lineage shows that this id has replaced `other`'s within one history.
+    private func succeedsID(of other: LogSummary) -> Bool {
+        drewID(after: other) && lineage.epochs.contains { $0.nonce == other.history?.value }
+    }
+
+    /// Whether both summaries have a history id, established or not, and the ids are unrelated.
     func hasOtherID(than other: LogSummary) -> Bool {
         guard let history, let theirs = other.history else { return false }
-        return history.value != theirs.value
+        return history.value != theirs.value && !succeedsID(of: other)
+            && !other.succeedsID(of: self)
     }
+
+    /// Whether the server's epoch counts in an election. A history's first epoch supersedes no
+    /// proposal, so it counts only with data. An interrupted bootstrap therefore outranks nobody.
+    var hasRank: Bool { hasData || lineage.epochs.count > 1 }
+
+    /// Whether a leader's history has neither a transaction nor restored data, whatever its epoch.
+    var isEmpty: Bool { last <= .zero || last.beginsEpoch && lineage.epochs.last?.base == .zero }
 
     /// Whether this log would win an election against another.
     func isAhead(of other: LogSummary) -> Bool { rank > other.rank }
 
     /// The election rank, computed like `DurableState.historyEpoch`. Apache servers and earlier
     /// Aviary releases count their epoch even without data.
-    private var rank: (Int64, Zxid) { (hasData || status == nil ? epoch : 0, last) }
+    private var rank: (Int64, Zxid) {
+        (hasRank || !PeerCapabilities(self).appliesSafetyRules ? epoch : 0, last)
+    }
 
     /// The last transaction that is known to be committed; nil if it precedes an epoch whose base
     /// is unknown.

@@ -78,7 +78,9 @@ extension Leader {
             !durable.membership.mayLead(handlers[index].server)
             && rulesOutProposal(durable, by: responders.map { (id: $0.key, summary: $0.value) })
         if stage == .inviting, isFresh, isAhead, !mayBeExempt {
-            return disconnect(index, .shouldLead(last), into: &effects)
+            establishment?.dissenters.insert(handlers[index].server)
+            disconnect(index, .shouldLead(last), into: &effects)
+            return stepDownIfQuorumImpossible(durable, at: now)
         }
         handlers[index].isAhead = isAhead
         handlers[index].lastZxid = lastZxid
@@ -108,7 +110,7 @@ extension Leader {
             let present = attendance(durable) { $0.phase >= .introduced }
             guard let basis = present.basis(mayFound: peers.mayFound(at: now)) else { return }
             begin(.inviting, at: now)
-            establishment?.basis = basis
+            establishment?.gathered = present
             chooseEpoch(among: present, on: basis, durable, into: &effects)
             chooseConfiguration(&durable, into: &effects)
             durable.accept(epoch, into: &effects)
@@ -118,6 +120,7 @@ extension Leader {
             guard hasEnoughPromises(durable, at: now) else { return }
             begin(.synchronizing, at: now)
             durable.join(lineage, history: history, into: &effects)
+            durable.noteLeaderList(durable.membership.committed, into: &effects)
             durable.enter(epoch, with: initialZxid, into: &effects)
             durable.adopt(into: &effects)
         }
@@ -130,17 +133,23 @@ extension Leader {
     ) -> Attendance {
         let learners = handlers.filter(condition).map { (id: $0.server, summary: $0.summary) }
         return Attendance(
-            [(settings.server, durable.summary)] + learners, in: durable.membership.verifier)
+            [(settings.server, durable.summary)] + learners, in: durable.membership.verifier,
+            isStatic: !durable.membership.mayChange)
     }
 
     /// Whether enough voters have promised this epoch (rules 2, 4 and 6).
     private mutating func hasEnoughPromises(_ durable: borrowing DurableState, at now: Instant)
         -> Bool
     {
-        guard let establishment else { preconditionFailure("promises precede the broadcast") }
+        guard let establishment, let gathered = establishment.gathered else {
+            preconditionFailure("promises follow the gathering, and precede the broadcast")
+        }
+        // The epoch was chosen for one basis. Only an epoch from the clock suits a weaker one.
+        let chosen = gathered.basis(mayFound: true)
+        let mayFound = chosen == .bootstrap && !gathered.absent.isEmpty
         let isEnough = { (present: Attendance) in
-            let basis = present.basis(mayFound: establishment.basis == .founding)
-            return basis == establishment.basis || basis != nil && establishment.basis == .founding
+            present.basis(mayFound: mayFound).map { $0 == chosen || $0 == .quorum || mayFound }
+                ?? false
         }
         let accepted = attendance(durable) { $0.phase >= .accepted }
         if isEnough(accepted), !isEnough(attendance(durable, \.hasPromised)) {
@@ -149,13 +158,19 @@ extension Leader {
             let end = now.adding(milliseconds: establishment.silenceLimit)
             self.establishment?.deadline = min(establishment.deadline, end)
         }
-        var promised = attendance(durable) { $0.hasPromised && $0.unansweredPing == nil }
-        if !rulesOutProposal(durable, by: promised.present) {
-            promised = attendance(durable) {
-                $0.hasPromised && $0.unansweredPing == nil && !$0.isAhead
+        guard durable.acceptedEpoch == epoch else { return false }
+        // Any one round will do, so that late learners cannot starve a slow one. But no recovering
+        // learner may have been invited after it: the promises are its confirmation (rule 3).
+        let first = handlers.filter(\.isRecovering).compactMap(\.attended?.lowerBound).max() ?? 0
+        return (first...establishment.invitations).contains { round in
+            let counts = { (handler: LearnerHandler) in
+                handler.hasPromised && handler.attended?.contains(round) == true
             }
+            let promised = attendance(durable, counts)
+            return isEnough(
+                rulesOutProposal(durable, by: promised.present)
+                    ? promised : attendance(durable) { counts($0) && !$0.isAhead })
         }
-        return durable.acceptedEpoch == epoch && isEnough(promised)
     }
 
     /// Picks an epoch above all known epochs. If a quorum may have written in epochs that no
@@ -167,14 +182,21 @@ extension Leader {
         // Expanding a standalone server into an ensemble loses nothing: that server has data but
         // has never entered an epoch, so no quorum can have written anything later.
         let isLossy = basis == .bestSurvivor && (initialEpoch > 0 || initialZxid <= .zero)
-        if isLossy || basis == .founding { epoch = max(epoch, epochByClock) }
-        if basis == .founding { effects.append(.report(.foundedWithout(present.absent))) }
+        let isPartial = basis == .bootstrap && !present.absent.isEmpty
+        if isLossy || isPartial {
+            // The clock alone is not enough if the known epochs have recently come from it too.
+            epoch = max(epoch + QuorumSettings.maximumMissedElections, epochByClock)
+        }
+        if isPartial { effects.append(.report(.foundedWithout(present.absent))) }
         // A freshly restored tree has no later writes that could have been lost.
         if isLossy,
             !initialZxid.beginsEpoch || initialZxid == .zero || durable.lineage.epochs.count > 1
         {
             effects.append(
-                .report(.writesMayBeLost(after: initialZxid, present.voters(.recovering))))
+                .report(
+                    .writesMayBeLost(
+                        after: initialZxid, (present.voters(.recovering) + present.absent).sorted())
+                ))
         }
         let nonce = settings.nonce(of: epoch)
         // Use the latest lineage: a learner with the same log may have entered an epoch that this
@@ -185,10 +207,20 @@ extension Leader {
         }
         lineage = initialZxid <= .zero ? latest?.lineage ?? Lineage() : durable.summary.lineage
         lineage.enter(epoch, nonce: nonce, after: initialZxid)
-        let knowsIDs = present.present.filter { $0.summary?.status != nil }.map(\.id)
+        let knowsIDs = present.present.filter { PeerCapabilities($0.summary).appliesSafetyRules }
         history =
-            summaries.compactMap(\.establishedHistory).first ?? latest?.history ?? durable.historyID
-            ?? (present.verifier.isQuorum(knowsIDs) ? HistoryID(value: nonce, epoch: epoch) : nil)
+            latestID(among: summaries, durable.summary)
+            ?? (present.verifier.isQuorum(knowsIDs.map(\.id))
+                ? HistoryID(value: nonce, epoch: epoch) : nil)
+    }
+
+    /// The history id of the voter that has entered the latest epoch. A voter that has missed an
+    /// epoch may have an outdated id, and one without transactions may have a foreign one.
+    private func latestID(among voters: [LogSummary], _ own: LogSummary) -> HistoryID? {
+        voters.filter {
+            $0.history != nil && $0.epoch >= own.epoch && ($0.last > .zero || own.last <= .zero)
+        }
+        .max { $0.epoch < $1.epoch }?.history
     }
 
     private func invitation(_ durable: borrowing DurableState) -> LeaderMessage {
@@ -202,7 +234,8 @@ extension Leader {
     /// Sends LEADERINFO to the learners that have introduced themselves, if rule 3 allows it.
     mutating func invite(_ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect])
     {
-        let countsRecovering = stage == .inviting && establishment?.basis != .quorum
+        let countsRecovering =
+            stage == .inviting && establishment?.gathered?.needsRecoveringVoters == true
         let invited = handlers.indices.filter { index in
             guard handlers[index].phase == .introduced else { return false }
             if !handlers[index].isRecovering || countsRecovering { return true }
@@ -217,6 +250,11 @@ extension Leader {
         if stage == .inviting, !invited.isEmpty { pingInvited(into: &effects) }
         for index in invited {
             handlers[index].phase = .invited
+            // Apache's servers answer no ping yet, and are assumed to keep their disks.
+            let answersPings = handlers[index].capabilities.appliesSafetyRules
+            handlers[index].attended = establishment.map {
+                $0.invitations...(answersPings ? $0.invitations : .max)
+            }
             send(invitation(durable), to: index, into: &effects)
         }
     }
@@ -225,11 +263,10 @@ extension Leader {
     /// learner had not lost its data by the time the newly connected learners left their former
     /// leader.
     private mutating func pingInvited(into effects: inout [QuorumPeer.Effect]) {
-        establishment?.pings += 1
-        guard let round = establishment?.pings else { return }
+        establishment?.invitations += 1
+        guard let round = establishment?.invitations else { return }
         for index in handlers.indices
-        where handlers[index].phase >= .invited && handlers[index].summary?.status != nil {
-            handlers[index].unansweredPing = round
+        where handlers[index].phase >= .invited && handlers[index].capabilities.appliesSafetyRules {
             send(.confirm(round: round), to: index, into: &effects)
         }
     }

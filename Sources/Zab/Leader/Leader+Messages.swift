@@ -58,8 +58,10 @@ extension Leader {
                 index, lastZxid: lastZxid, currentEpoch: Int64(currentEpoch), at: now, &durable,
                 into: &effects)
         case (_, .ping(let zxid, _))
-        where zxid.round != nil && handlers[index].unansweredPing != nil:
-            if zxid.round == handlers[index].unansweredPing { handlers[index].unansweredPing = nil }
+        where zxid.round != nil && handlers[index].attended != nil:
+            handlers[index].attended = handlers[index].attended.map {
+                $0.lowerBound...max($0.upperBound, zxid.round ?? 0)
+            }
             advance(&durable, at: now, into: &effects)
         case (.streaming, _), (.synchronizing, _), (.synchronized, _):
             synchronized(index, message, at: now, &durable, into: &effects)

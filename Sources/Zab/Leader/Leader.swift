@@ -30,14 +30,14 @@ struct Leader: LearnerMaster, Sendable {
         let silenceLimit: Int64
         /// The deadline of the current stage.
         var deadline: Instant
-        /// The basis on which the epoch begins; nil while gathering.
-        var basis: ElectionBasis?
-        /// The number of rounds of pings sent to invited learners.
-        var pings: Int64 = 0
+        /// The voters that had come when the epoch was chosen; nil while gathering.
+        var gathered: Attendance?
+        /// The number of rounds of invitations so far.
+        var invitations: Int64 = 0
         /// When a quorum of other voters began to wait for this server's disk to finish a
         /// stage.
         var holdsUpSince: Instant?
-        /// Voters that have voted for another leader since the election.
+        /// Voters that have voted for another leader since the election, or have a better log.
         var dissenters: Set<ServerID> = []
     }
 
@@ -225,7 +225,7 @@ struct Leader: LearnerMaster, Sendable {
     mutating func voterFound(_ server: ServerID) { peers.unreachable.remove(server) }
 
     /// Steps down if the connected voters and those that may still connect are not enough.
-    private mutating func stepDownIfQuorumImpossible(
+    mutating func stepDownIfQuorumImpossible(
         _ durable: borrowing DurableState, at now: Instant
     ) {
         guard let establishment else { return }
@@ -236,7 +236,13 @@ struct Leader: LearnerMaster, Sendable {
                 || !(establishment.dissenters.contains($0) || peers.unreachable.contains($0))
         }
         let attendance = peers.attendance(
-            of: hoped, with: durable.summary, of: settings.server, in: verifier)
+            of: hoped, with: durable.summary, of: settings.server, in: durable.membership)
+        // Recovering voters cannot stand in, since they were not invited.
+        if establishment.gathered?.needsRecoveringVoters == false,
+            attendance.needsRecoveringVoters
+        {
+            return stepDown(.notWanted)
+        }
         let isEnough =
             stage == .synchronizing
             ? verifier.isQuorum(hoped) : attendance.basis(mayFound: peers.mayFound(at: now)) != nil
@@ -250,12 +256,14 @@ struct Leader: LearnerMaster, Sendable {
         precondition(
             !isBroadcasting || !durable.condition.isRecovering, "a serving leader is complete")
         precondition(durable.condition.standing != .damaged, "a damaged member does not lead")
+        checkHandlers()
         for handler in handlers {
             precondition(
                 stage > .gathering || handler.phase <= .introduced, "the epoch comes first")
             precondition(stage > .inviting || !handler.isForwarded, "promises precede the history")
             precondition(isBroadcasting || handler.phase < .active, "the leader serves first")
-            guard handler.isRecovering, handler.phase >= .invited, establishment?.basis == .quorum
+            guard handler.isRecovering, handler.phase >= .invited,
+                establishment?.gathered?.needsRecoveringVoters == false
             else { continue }
             preconditionFailure("a recovering learner waits for an established epoch")
         }

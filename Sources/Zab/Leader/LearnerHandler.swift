@@ -46,8 +46,9 @@ struct LearnerHandler: Sendable {
     var hasPromised = false
     /// Whether the learner's log ranks above the leader's.
     var isAhead = false
-    /// The ping that the learner has to answer before its promise counts.
-    var unansweredPing: Int64?
+    /// The rounds of invitations through which the learner is known to have stayed connected: from
+    /// its own invitation to the last ping that it has answered (rule 4).
+    var attended: ClosedRange<Int64>?
     /// The confirmation round that a recovering learner waits for.
     var awaitedRound: Int64?
     /// The last zxid that the learner sent in ACKEPOCH.
@@ -90,9 +91,12 @@ struct LearnerHandler: Sendable {
     /// Whether proposals are forwarded to this learner.
     var isForwarded: Bool { phase >= .synchronizing }
 
-    /// Whether the learner announced `LogSummary.leaderTimeout`, and so exchanges heartbeats while
-    /// it catches up.
-    var hasHeartbeats: Bool { summary?.leaderTimeout != nil }
+    var capabilities: PeerCapabilities { PeerCapabilities(summary) }
+
+    var hasHeartbeats: Bool { capabilities.hasHeartbeats }
+
+    /// The zxid after which the learner still needs the log; nil if it is sent nothing from there.
+    var neededLog: Zxid? { phase == .streaming ? synchronizedTo : isReadingLog ? lastZxid : nil }
 
     /// Whether the learner was recovering when it introduced itself.
     var isRecovering: Bool { summary?.standing ?? .complete != .complete }

@@ -12,6 +12,18 @@ protocol LearnerMaster {
 }
 
 extension LearnerMaster {
+    /// Checks the invariants of the learners' state that hold after every event.
+    func checkHandlers() {
+        for handler in handlers {
+            precondition(
+                handler.phase == .connected || handlers.count { $0.server == handler.server } == 1,
+                "a learner has one link")
+            precondition(
+                !handler.isReadingLog || handler.phase == .accepted || handler.phase == .streaming,
+                "the log is read only for a learner that lacks history")
+        }
+    }
+
     // MARK: Links
 
     mutating func connected(_ link: LinkID, at now: Instant) {

@@ -57,8 +57,10 @@ extension Learner {
             return
         }
         epoch = zxid.rawValue >> 32
-        leaderTimeout = summary?.leaderTimeout
-        if leaderTimeout != nil { nextHeartbeat = now.adding(milliseconds: settings.pingInterval) }
+        capabilities = PeerCapabilities(summary)
+        if capabilities.hasHeartbeats {
+            nextHeartbeat = now.adding(milliseconds: settings.pingInterval)
+        }
         let lost = durable.condition.lostHistory
         if let summary, !summary.covers(lost ?? durable.summary), settings.applies(.leaderCheck) {
             return stepDown(.committedMissing(conflict(durable, theirs: summary.last)))
@@ -68,11 +70,12 @@ extension Learner {
             // the leader applies rule 3.
             return reconnect(into: &effects)
         }
-        leaderSummary = summary
-        request = max(request, neededRequest(durable))
+        synchronization?.leaderSummary = summary
+        let request = max(synchronization?.request ?? .incremental, neededRequest(durable))
+        synchronization?.request = request
         // See `LearnerHandler.mayIgnoreEpoch`.
         let oldest =
-            isObserver && leaderTimeout != nil ? durable.currentEpoch : durable.acceptedEpoch
+            isObserver && capabilities.hasHeartbeats ? durable.currentEpoch : durable.acceptedEpoch
         if lost != nil, epoch >= oldest { effects.append(.quarantine) }
         if epoch > durable.acceptedEpoch {
             stage = .savingAccepted
@@ -87,7 +90,7 @@ extension Learner {
 
     private func neededRequest(_ durable: borrowing DurableState) -> SyncRequest {
         let last = durable.appended
-        guard let summary = leaderSummary else {
+        guard let summary = synchronization?.leaderSummary else {
             return durable.condition == .suspect ? .snapshot : .incremental
         }
         // The two logs have different leaders for the same epoch. The local entries of that epoch
@@ -100,7 +103,9 @@ extension Learner {
         let isUnknown = last > .zero && last.beginsEpoch && !summary.lineage.contains(last.epoch)
         // A recovering member needs a snapshot, because the leader's tree may contain transactions
         // that are not in the leader's log.
-        let lacksAll = durable.condition.isRecovering && (last != .zero || summary.last > .zero)
+        let lacksAll = durable.condition.isRecovering && (last != .zero || !summary.isEmpty)
+        // Nothing proves that a log with an unrelated id is a prefix of the leader's.
+        if last > .zero, summary.hasOtherID(than: durable.summary) { return .snapshot }
         return isUnknown || lacksAll || durable.condition == .suspect ? .snapshot : .incremental
     }
 
@@ -118,12 +123,16 @@ extension Learner {
         _ currentEpoch: Int64, at now: Instant, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
+        guard let vote = synchronization?.vote, var request = synchronization?.request else {
+            preconditionFailure("a learner promises before it serves")
+        }
         stage = .accepted
-        acknowledgedAt = now
+        synchronization?.acknowledgedAt = now
         // Rule 6: a learner that is ahead of the leader must not count towards the quorum. A
         // request for a snapshot hides the last zxid from the leader, so the learner checks this.
         let isAhead = (durable.historyEpoch, durable.persisted) > (vote.peerEpoch, vote.zxid)
         if request == .snapshot, isAhead { request = .snapshotWithoutPromise }
+        synchronization?.request = request
         let epoch = Int32(truncatingIfNeeded: currentEpoch)
         let promise: LearnerMessage =
             switch request {
@@ -149,7 +158,7 @@ extension Learner {
 
     mutating func acknowledgeHistory(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
         stage = .synchronized
-        acknowledgedAt = now
+        synchronization?.acknowledgedAt = now
         send(.ack(Zxid(epoch: epoch)), into: &effects)
     }
 
@@ -186,13 +195,13 @@ extension Learner {
     /// not. A leader that sends its lineage was checked earlier.
     private mutating func keeps(_ end: Zxid, _ durable: borrowing DurableState) -> Bool {
         let known = durable.condition.lostHistory ?? durable.summary
-        if leaderSummary != nil || end >= known.lastCommitted ?? .zero { return true }
+        if capabilities.sendsSummaries || end >= known.lastCommitted ?? .zero { return true }
         // An Apache leader sends a COMMIT before it applies the transaction, and synchronizes
         // learners from its tree. It can therefore seem to be behind a learner that reconnects at
         // once.
         let mayLag =
             durable.servedEpoch == epoch && Int64(end.epoch) == epoch
-            && failures < Self.attemptsAtLaggingLeader
+            && synchronization?.failures ?? 0 < Self.attemptsAtLaggingLeader
         stepDown(mayLag ? .leaderLost : .committedMissing(conflict(durable, theirs: end)))
         return false
     }
@@ -201,10 +210,11 @@ extension Learner {
     /// the attempts take about a second.
     private static let attemptsAtLaggingLeader = 6
 
-    /// Persists the leader's lineage before any of its history is written.
+    /// Persists the leader's lineage and id before any of its history is written.
     private func join(_ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]) {
-        guard let leaderSummary else { return }
-        durable.join(leaderSummary.lineage, history: leaderSummary.history, into: &effects)
+        let summary = synchronization?.leaderSummary
+        if summary == nil, durable.historyID == nil { return }
+        durable.join(summary?.lineage ?? durable.lineage, history: summary?.history, into: &effects)
     }
 
     // MARK: Replacing the log
@@ -215,6 +225,7 @@ extension Learner {
         guard stage == .receivingSnapshot else { return }
         stage = .installingSnapshot
         covered = zxid
+        let leaderSummary = synchronization?.leaderSummary
         // The old lineage does not apply to another leader's snapshot.
         durable.join(
             leaderSummary?.lineage ?? Lineage(), history: leaderSummary?.history, into: &effects)
@@ -226,7 +237,7 @@ extension Learner {
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         precondition(stage == .truncating || stage == .installingSnapshot, "it was replaced")
-        durable.learn(committed: leaderSummary?.committed ?? .zero)
+        durable.learn(committed: synchronization?.leaderSummary?.committed ?? .zero)
         stage = .synchronizing
         committed = durable.appended
         receiveHeld(at: now, &durable, into: &effects)
@@ -266,11 +277,12 @@ extension Learner {
                 return
             }
             see(configuration, &durable, into: &effects)
-            if leaderSummary == nil { durable.join(epoch, into: &effects) }
+            if !capabilities.sendsSummaries { durable.join(epoch, into: &effects) }
             stage = .persisting(durable.appended)
             persistedMore(at: now, &durable, into: &effects)
         case .upToDate:
-            guard stage == .synchronized else {
+            guard stage == .synchronized, let acknowledgedAt = synchronization?.acknowledgedAt
+            else {
                 refuse(message)
                 return
             }
@@ -331,7 +343,8 @@ extension Learner {
         durable.hasEstablished(epoch)
         joinMembers(&durable, into: &effects)
         if stepDownReason != nil { return }
-        stage = .active
+        let acknowledgedAt = synchronization?.acknowledgedAt ?? now
+        (stage, dial, synchronization, service) = (.active, nil, nil, Service())
         (nextHeartbeat, nextBatch) = (nil, nil)
         send(.ack(Zxid(epoch: epoch)), into: &effects)
         acknowledge(durable, into: &effects)
@@ -341,7 +354,7 @@ extension Learner {
         if let role { effects.append(.changed(role)) }
         if settings.usesObserverMasters, !isObserver {
             let last = isWhole ? max(durable.applied, Zxid(epoch: epoch)) : durable.applied
-            observerMaster = ObserverMaster(settings, epoch: epoch, last: last)
+            service?.observerMaster = ObserverMaster(settings, epoch: epoch, last: last)
             effects.append(.listen)
         }
         // UPTODATE is the reply to the ACK of NEWLEADER, so it counts as an echo of that ACK.
@@ -359,9 +372,9 @@ extension Learner {
     ) {
         guard let text else { return }
         if text != durable.membership.committed.text {
-            configuration = try? EnsembleConfiguration(received: text)
+            synchronization?.configuration = try? EnsembleConfiguration(received: text)
         }
-        durable.agree(on: configuration, into: &effects)
+        durable.agree(on: synchronization?.configuration, into: &effects)
     }
 
     /// Commits the configuration from NEWLEADER, now that a quorum has the history. If it is still
@@ -369,7 +382,9 @@ extension Learner {
     private mutating func joinMembers(
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
-        if let next = configuration, next.version <= max(durable.committed, committed) {
+        if let next = synchronization?.configuration,
+            next.version <= max(durable.committed, committed)
+        {
             durable.activate(next, into: &effects)
         }
         let membership = durable.membership

@@ -50,24 +50,20 @@ struct Learner: Sendable {
     let leader: ServerID
     /// Constant, because a change of role needs a new connection.
     let isObserver: Bool
-    /// The servers to connect to, in rotation. Each observer starts with a different observer
-    /// master. The list includes the leader, which does not listen on the observer master port,
-    /// because an observer cannot know in advance which voter leads.
-    private let masters: [ServerID]
     var stage = Stage.connecting
+    /// Nil once this learner serves.
+    var dial: Dial?
+    /// Nil once this learner serves.
+    var synchronization: Synchronization?
+    /// Nil until this learner serves.
+    var service: Service?
     private(set) var link: LinkID
-    private var attempts = 0
-    /// Whether there is a connection to the leader's election port. If so, the leader is alive and
-    /// will open its quorum port.
-    var isLeaderReachable: Bool
-    private let round: Int64
-    private var retryAt: Instant?
+    /// What the server at the other end of the link can do.
+    var capabilities = PeerCapabilities.apache
     /// When the leader times out.
     private(set) var silenceDeadline: Instant
-    private let connectDeadline: Instant
     /// The leader's epoch, when it is known.
     var epoch: Int64 = 0
-    var request = SyncRequest.incremental
     /// Messages that are queued while the log is being replaced, or while a backlog of commits is
     /// being applied.
     var held: Deque<LeaderMessage> = []
@@ -80,24 +76,9 @@ struct Learner: Sendable {
     /// The zxid of the leader's snapshot. An Apache leader may also send transactions that the
     /// snapshot already contains.
     var covered = Zxid.zero
-    /// The summary in LEADERINFO; nil for an Apache leader.
-    var leaderSummary: LogSummary?
-    /// The ensemble's configuration, as sent by the leader.
-    var configuration: EnsembleConfiguration?
     /// A committed reconfiguration that changes this server's role or leader. The learner leaves
     /// once it is applied.
     var leaves: (after: Zxid, for: ServerID)?
-    /// Sync responses that wait until the commits before them are applied.
-    var late: Deque<(after: Zxid, message: LeaderMessage)> = []
-    /// The leader's timeout, if it has announced one. A leader that announces none keeps serving
-    /// for `syncLimit` after it loses its quorum, so it must not be replaced any sooner.
-    var leaderTimeout: Int64?
-    private let startupLimit: Int64
-    /// How many consecutive attempts to lead or follow failed before this server began serving.
-    let failures: Int
-    /// When connecting would time out without the backoff.
-    private let promptDeadline: Instant
-    var catchUp: CatchUp
     /// When catch-up progress is next reported to the leader; once this learner serves, when its
     /// lag is next reported to the core.
     var nextHeartbeat: Instant?
@@ -106,16 +87,6 @@ struct Learner: Sendable {
     var timeline = ZxidTimeline()
     /// The leader's last ping, and when it was last answered.
     var lastPing = (zxid: Zxid.zero, answeredAt: Instant(milliseconds: .min))
-    /// The send time of the last echo that the leader returned. The leader has received everything
-    /// that this learner sent before that time.
-    var echoedAt: Instant?
-    /// When this learner acknowledged the leader's epoch, and later its history.
-    var acknowledgedAt = Instant(milliseconds: .min)
-    private var hasMismatch = false
-    /// The vote that elected the leader.
-    let vote: Vote
-    /// The observer master; nil unless this is a follower that serves observers.
-    var observerMaster: ObserverMaster?
     private(set) var stepDownReason: QuorumPeer.StepDownReason?
 
     init(
@@ -126,27 +97,31 @@ struct Learner: Sendable {
         self.settings = settings
         self.leader = leader
         isObserver = membership.isObserver
-        masters =
+        link = lastLink
+        let masters =
             membership.isObserver && settings.usesObserverMasters
             ? membership.committed.voters : [leader]
-        round = election.round
-        isLeaderReachable = !election.peers.unreachable.contains(leader)
-        link = lastLink
         let ticks = settings.connectToLearnerMasterLimit
-        connectDeadline = now.adding(
-            milliseconds: ticks > 0 ? ticks * settings.tickTime : settings.initTime)
-        self.failures = failures
-        vote = election.vote
-        catchUp = CatchUp(since: now)
-        startupLimit = settings.startupLimit(afterFailures: failures)
+        let startupLimit = settings.startupLimit(afterFailures: failures)
         let delay = settings.retryDelay(afterFailures: failures)
-        promptDeadline = now.adding(milliseconds: delay + settings.silenceLimit)
-        silenceDeadline = connectDeadline
-        if masters == [leader], !election.peers.legacy.contains(leader) {
-            leaderTimeout = election.peers.summaries[leader]?.leaderTimeout
-            silenceDeadline = min(connectDeadline, now.adding(milliseconds: startupLimit))
+        silenceDeadline = now.adding(
+            milliseconds: ticks > 0 ? ticks * settings.tickTime : settings.initTime)
+        dial = Dial(
+            masters: masters, round: election.round, deadline: silenceDeadline,
+            promptDeadline: now.adding(milliseconds: delay + settings.silenceLimit),
+            isLeaderReachable: !election.peers.unreachable.contains(leader))
+        synchronization = Synchronization(
+            vote: election.vote, failures: failures, silenceLimit: startupLimit,
+            catchUp: CatchUp(since: now))
+        if masters == [leader], !election.peers.isLegacy(leader) {
+            capabilities = election.peers.capabilities[leader] ?? .apache
+            silenceDeadline = min(silenceDeadline, now.adding(milliseconds: startupLimit))
         }
-        if delay > 0 { retryAt = now.adding(milliseconds: delay) } else { connect(into: &effects) }
+        if delay > 0 {
+            dial?.retryAt = now.adding(milliseconds: delay)
+        } else {
+            connect(into: &effects)
+        }
     }
 
     var isActive: Bool { stage == .active }
@@ -158,8 +133,8 @@ struct Learner: Sendable {
     }
 
     var deadline: Instant {
-        let other = retryAt ?? nextBatch ?? nextHeartbeat ?? silenceDeadline
-        return min(silenceDeadline, other, observerMaster?.deadline ?? other)
+        let other = dial?.retryAt ?? nextBatch ?? nextHeartbeat ?? silenceDeadline
+        return min(silenceDeadline, other, service?.observerMaster?.deadline ?? other)
     }
 
     mutating func stepDown(_ reason: QuorumPeer.StepDownReason) {
@@ -173,22 +148,21 @@ struct Learner: Sendable {
     // MARK: Connection
 
     private mutating func connect(into effects: inout [QuorumPeer.Effect]) {
-        attempts += 1
-        retryAt = nil
+        guard let masters = dial?.masters else {
+            preconditionFailure("a serving learner does not reconnect")
+        }
+        dial?.attempts += 1
+        dial?.retryAt = nil
         link = LinkID(link.rawValue + 1)
-        effects.append(.connect(to: master, link))
-    }
-
-    private var master: ServerID {
         let turn = UInt64(bitPattern: settings.server.rawValue) &+ link.rawValue
-        return masters[Int(turn % UInt64(masters.count))]
+        effects.append(.connect(to: masters[Int(turn % UInt64(masters.count))], link))
     }
 
     mutating func connected(
         at now: Instant, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        guard stage == .connecting, retryAt == nil else { return }
+        guard stage == .connecting, dial?.retryAt == nil else { return }
         stage = .introduced
         let info = LearnerInfo(
             server: settings.server,
@@ -205,12 +179,10 @@ struct Learner: Sendable {
     /// it was elected. Source: Learner.connectToLeader, ZooKeeper 3.9.5, which gives up after some
     /// attempts in any case.
     mutating func lost(at now: Instant) {
-        let isExpected = isLeaderReachable || attempts < settings.leaderConnectAttempts
-        guard stage == .connecting, isExpected, connectDeadline > now else {
-            stepDown(.leaderLost)
-            return
-        }
-        retryAt = now.adding(milliseconds: settings.leaderConnectDelay)
+        guard stage == .connecting, let dial, dial.deadline > now,
+            dial.isLeaderReachable || dial.attempts < settings.leaderConnectAttempts
+        else { return stepDown(.leaderLost) }
+        self.dial?.retryAt = now.adding(milliseconds: settings.leaderConnectDelay)
     }
 
     mutating func receiveVote(
@@ -218,17 +190,17 @@ struct Learner: Sendable {
         _ durable: borrowing DurableState
     ) {
         guard vote.state == .looking else { return }
-        if server == leader, stage == .connecting || stage == .introduced {
+        if let dial, server == leader, stage == .connecting || stage == .introduced {
             // A leader that votes for another server, or has begun a later round, will not answer.
             // The connection may still look open, if its machine has restarted.
-            if vote.leader != leader || vote.electionEpoch > round { stepDown(.leaderLost) }
+            if vote.leader != leader || vote.electionEpoch > dial.round { stepDown(.leaderLost) }
         } else if stage != .connecting {
             if isLeaderStalled(at: now, durable), canElect(with: server, vote, durable) {
                 stepDown(.leaderStalled)
             }
-        } else if leaderTimeout != nil, vote.leader == server {
+        } else if let dial, capabilities.hasHeartbeats, vote.leader == server {
             // Another voter is ready for a new election, so waiting longer may hold up a quorum.
-            silenceDeadline = min(silenceDeadline, promptDeadline)
+            silenceDeadline = min(silenceDeadline, dial.promptDeadline)
         }
     }
 
@@ -237,14 +209,15 @@ struct Learner: Sendable {
     /// voter that cannot reach this leader. Followers make this check because they still receive
     /// such a voter's votes, whereas to the leader that voter looks dead.
     private func isLeaderStalled(at now: Instant, _ durable: borrowing DurableState) -> Bool {
-        guard let leaderTimeout, !isObserver else { return false }
-        if stage == .accepted || stage == .synchronized {
-            return acknowledgedAt.adding(milliseconds: startupLimit) <= now
+        guard let leaderTimeout = capabilities.leaderTimeout, !isObserver else { return false }
+        if let synchronization, stage == .accepted || stage == .synchronized {
+            return synchronization.acknowledgedAt.adding(milliseconds: synchronization.silenceLimit)
+                <= now
         }
         guard isActive, let oldest = pending.first else { return false }
         // The leader's echo is queued behind any COMMIT sent before it. Counting only proposals
         // older than the last echo keeps a slow link from looking like a stalled leader.
-        let echoed = timeline.position(settings.pingInterval, before: echoedAt ?? now)
+        let echoed = timeline.position(settings.pingInterval, before: service?.echoedAt ?? now)
         return oldest
             <= min(durable.persisted, echoed, timeline.position(leaderTimeout, before: now))
     }
@@ -260,11 +233,11 @@ struct Learner: Sendable {
 
     /// Reconnects to the same leader as a learner without a log, to force a snapshot.
     mutating func askForSnapshot(into effects: inout [QuorumPeer.Effect]) {
-        guard request != .snapshotWithoutPromise else {
+        guard synchronization?.request != .snapshotWithoutPromise else {
             stepDown(.historyRefused)
             return
         }
-        request = .snapshotWithoutPromise
+        synchronization?.request = .snapshotWithoutPromise
         reconnect(into: &effects)
     }
 
@@ -286,25 +259,25 @@ struct Learner: Sendable {
             persistedMore(at: now, &durable, into: &effects)
             if isActive { receiveHeld(at: now, &durable, into: &effects) }
         }
-        observerMaster?.deadlinePassed(at: now, into: &effects)
-        if let retryAt, retryAt <= min(now, silenceDeadline) {
+        service?.observerMaster?.deadlinePassed(at: now, into: &effects)
+        if let retryAt = dial?.retryAt, retryAt <= min(now, silenceDeadline) {
             connect(into: &effects)
         } else if silenceDeadline <= now {
             stepDown(.leaderSilent)
         } else if let nextHeartbeat, nextHeartbeat <= now {
             self.nextHeartbeat = now.adding(milliseconds: settings.pingInterval)
-            if !isActive {
-                send(.catchingUp(progress: catchUp.progress), into: &effects)
+            if let progress = synchronization?.catchUp.progress {
+                send(.catchingUp(progress: progress), into: &effects)
             } else if settings.applies(.lagReports) {
-                let age = now.milliseconds - (echoedAt ?? now).milliseconds
+                let age = now.milliseconds - (service?.echoedAt ?? now).milliseconds
                 effects.append(.lagging(milliseconds: age + settings.pingInterval))
             }
         }
     }
 
     mutating func progressed(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
-        if isActive { return }
-        catchUp.advance(to: catchUp.progress + 1, of: nil, at: now, into: &effects)
+        guard let progress = synchronization?.catchUp.progress else { return }
+        synchronization?.catchUp.advance(to: progress + 1, of: nil, at: now, into: &effects)
     }
 
     /// Counts the leader as alive while one of its messages is still arriving. New pings may be
@@ -323,26 +296,28 @@ struct Learner: Sendable {
     {
         lastPing = (zxid, now)
         effects.append(.answerPing(zxid, link))
-        if echoedAt != nil { send(.echo(now.milliseconds), into: &effects) }
+        if service?.echoedAt != nil { send(.echo(now.milliseconds), into: &effects) }
     }
 
     /// Records an echo from the leader. Only an echo proves that the link works now: pings keep
     /// arriving from a backlog long after the leader has stopped, and also over a link that has
     /// failed in the other direction.
     mutating func echoed(_ time: Instant, at now: Instant) {
-        guard let leaderTimeout, settings.applies(.lagLimit) else { return }
-        let sent = max(min(time, now), echoedAt ?? acknowledgedAt)
-        echoedAt = sent
-        observerMaster?.echoedAt = sent
+        guard let leaderTimeout = capabilities.leaderTimeout, settings.applies(.lagLimit) else {
+            return
+        }
+        let sent = max(min(time, now), service?.echoedAt ?? time)
+        service?.echoedAt = sent
+        service?.observerMaster?.echoedAt = sent
         nextHeartbeat = max(now, sent.adding(milliseconds: leaderTimeout))
     }
 
     /// Reports a digest mismatch to the leader, which decides whose tree is wrong.
     mutating func reportMismatch(into effects: inout [QuorumPeer.Effect]) {
-        guard isActive, !hasMismatch else { return }
-        hasMismatch = true
-        observerMaster?.hasMismatch = true
-        if leaderTimeout != nil { send(.digestMismatch, into: &effects) }
+        guard service?.hasMismatch == false else { return }
+        service?.hasMismatch = true
+        service?.observerMaster?.hasMismatch = true
+        if capabilities.hasHeartbeats { send(.digestMismatch, into: &effects) }
     }
 
     func isPatient(_ stage: Stage) -> Bool {
@@ -354,8 +329,10 @@ struct Learner: Sendable {
 
     mutating func renewSilenceDeadline(at now: Instant) {
         var limit = isPatient(stage) ? settings.initTime : settings.syncTime
-        if let leaderTimeout { limit = isActive ? leaderTimeout : max(leaderTimeout, startupLimit) }
-        let current = echoedAt?.adding(milliseconds: settings.syncTime) ?? now
+        if let leaderTimeout = capabilities.leaderTimeout {
+            limit = max(leaderTimeout, synchronization?.silenceLimit ?? 0)
+        }
+        let current = service?.echoedAt?.adding(milliseconds: settings.syncTime) ?? now
         silenceDeadline = min(now, current).adding(milliseconds: limit)
     }
 }

@@ -13,7 +13,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
     /// Whether this follower's own tree has a digest mismatch. If so, a snapshot from this follower
     /// cannot repair an observer's tree.
     var hasMismatch = false
-    /// See `Learner.echoedAt`.
+    /// See `Learner.Service.echoedAt`.
     var echoedAt: Instant?
     private var nextPing: Instant?
     /// The last applied zxid, or the start of the epoch if it has begun and has no transaction yet.
@@ -42,6 +42,12 @@ struct ObserverMaster: LearnerMaster, Sendable {
         timeline.record(last, at: now, horizon: settings.syncTime)
         dropSilent(at: now, into: &effects)
         ping(last, into: &effects)
+    }
+
+    func checkInvariants(_ durable: borrowing DurableState) {
+        checkHandlers()
+        precondition(
+            last <= max(durable.applied, epochZxid), "only applied transactions are passed on")
     }
 
     // MARK: Messages from observers

@@ -107,7 +107,8 @@ final class FuzzServer {
                 log.append(Self.reread(proposal.bytes))
             case .rollLog: break
             case .writeSnapshot(let snapshot): snapshots.append(snapshot)
-            case .saveEpochs, .saveSummary, .saveMembership, .quarantine, .finishRecovery,
+            case .saveEpochs, .saveSummary, .saveLeaderVoters, .saveMembership, .quarantine,
+                .finishRecovery,
                 .noteEnsembleExists,
                 .noteCommitted, .truncate,
                 .installSnapshot:

@@ -179,7 +179,8 @@ struct Understudy: ~Copyable {
             if !syncing.isEmpty { done.append(.answer(.sync, syncing.removeFirst())) }
         case .disconnectLearner, .disconnectLearners, .disconnectLeader: hasLeft = true
         case .readLog, .receivedFromLearner, .receivedFromLeader, .commit, .adopt, .startEpoch,
-            .changed, .listen, .sendToLearners, .saveSummary, .quarantine, .noteCommitted,
+            .changed, .listen, .sendToLearners, .saveSummary, .saveLeaderVoters, .quarantine,
+            .noteCommitted,
             .configured, .finishRecovery, .noteEnsembleExists, .lagging, .report:
             break
         }

@@ -1,0 +1,50 @@
+import AviaryWire
+
+extension Learner {
+    mutating func step(
+        _ event: QuorumPeer.Event, at now: Instant, _ durable: inout DurableState,
+        into effects: inout [QuorumPeer.Effect]
+    ) {
+        switch event {
+        case .persisted:
+            progressed(at: now, into: &effects)
+            persistedMore(at: now, &durable, into: &effects)
+        case .installProgressed: progressed(at: now, into: &effects)
+        case .digestMismatch: reportMismatch(into: &effects)
+        case .epochsSaved: epochsSaved(at: now, &durable, into: &effects)
+        case .truncated, .snapshotInstalled: replaced(at: now, &durable, into: &effects)
+        case .snapshotReceived(let zxid, let link):
+            if link == self.link { snapshotReceived(zxid, &durable, into: &effects) }
+        case .leaderConnected(let link):
+            if link == self.link { connected(at: now, durable, into: &effects) }
+        case .leaderLost(let link):
+            if link == self.link { lost(at: now) }
+        case .leaderProgressed(let link):
+            if link == self.link { receivedBytes(at: now, durable, into: &effects) }
+        case .receivedFromLeader(let messages, let link):
+            receive(messages, over: link, at: now, &durable, into: &effects)
+        case .forward(let message): if isActive { send(message, into: &effects) }
+        case .learnerConnected(let link):
+            if service?.observerMaster == nil { effects.append(.disconnectLearner(link)) }
+            service?.observerMaster?.connected(link, at: now)
+        case .learnerLost(let link): service?.observerMaster?.lost(link)
+        case .learnerProgressed(let link): service?.observerMaster?.progressed(link, at: now)
+        case .learnerDrained(let link):
+            service?.observerMaster?.drained(link, at: now, durable, into: &effects)
+        case .receivedFromLearner(let messages, let link):
+            service?.observerMaster?.receive(messages, from: link, at: now, durable, into: &effects)
+        case .logRead(let log, let link):
+            service?.observerMaster?.logRead(
+                durable.verified(log, settings), for: link, durable, into: &effects)
+        case .answer(let message, let link):
+            service?.observerMaster?.answer(message, to: link, into: &effects)
+        case .deadlinePassed: deadlinePassed(at: now, &durable, into: &effects)
+        case .vote(let vote, let sender): receiveVote(vote, from: sender, at: now, durable)
+        case .voterLost(let server): if server == leader { dial?.isLeaderReachable = false }
+        case .voterFound(let server): if server == leader { dial?.isLeaderReachable = true }
+        case .started, .propose, .answerSync, .confirmLeadership, .handOverRequested,
+            .learnerSending, .resumed:
+            break
+        }
+    }
+}

@@ -1,0 +1,79 @@
+import AviaryWire
+import DequeModule
+
+/// The state that a learner needs in only some of its stages.
+extension Learner {
+    /// The attempts to connect. A learner may reconnect until it serves.
+    struct Dial: Sendable {
+        /// The servers to connect to, in rotation. Each observer starts with a different observer
+        /// master. The list includes the leader, which does not listen on the observer master port,
+        /// because an observer cannot know in advance which voter leads.
+        let masters: [ServerID]
+        /// The round in which the leader was elected.
+        let round: Int64
+        let deadline: Instant
+        /// When connecting would time out without the backoff.
+        let promptDeadline: Instant
+        /// Whether there is a connection to the leader's election port. If so, the leader is alive
+        /// and will open its quorum port.
+        var isLeaderReachable: Bool
+        var attempts = 0
+        var retryAt: Instant?
+    }
+
+    /// Discovery and synchronization.
+    struct Synchronization: Sendable {
+        /// The vote that elected the leader.
+        let vote: Vote
+        /// How many consecutive attempts to lead or follow have failed before this one.
+        let failures: Int
+        /// See `QuorumSettings.startupLimit`.
+        let silenceLimit: Int64
+        var catchUp: CatchUp
+        var request = SyncRequest.incremental
+        /// The summary in LEADERINFO; nil for an Apache leader.
+        var leaderSummary: LogSummary?
+        /// The configuration in NEWLEADER, if it is not this server's committed one.
+        var configuration: EnsembleConfiguration?
+        /// When this learner acknowledged the leader's epoch, and later its history.
+        var acknowledgedAt = Instant(milliseconds: .min)
+    }
+
+    /// The broadcast.
+    struct Service: Sendable {
+        /// Sync responses that wait until the commits before them are applied.
+        var late: Deque<(after: Zxid, message: LeaderMessage)> = []
+        /// The send time of the last echo that the leader returned. The leader has received
+        /// everything that this learner sent before that time.
+        var echoedAt: Instant?
+        var hasMismatch = false
+        /// Nil unless this is a follower that serves observers.
+        var observerMaster: ObserverMaster?
+    }
+
+    /// Checks the invariants that hold after every event.
+    func checkInvariants(_ durable: borrowing DurableState) {
+        precondition(
+            isActive == (service != nil), "only a serving learner has the broadcast's state")
+        precondition(isActive == (dial == nil), "a serving learner does not reconnect")
+        precondition(
+            isActive == (synchronization == nil), "a learner synchronizes before it serves")
+        precondition(
+            dial?.retryAt == nil || stage == .connecting, "a connected learner does not dial")
+        precondition(pending.last ?? .none <= durable.appended, "a pending proposal is in the log")
+        precondition(
+            pending.first.map { $0 > committed } ?? true, "a pending proposal is not committed")
+        switch stage {
+        case .connecting, .introduced, .savingAccepted:
+            precondition(held.isEmpty && pending.isEmpty, "the promise precedes the history")
+        case .accepted, .truncating, .receivingSnapshot, .installingSnapshot, .synchronizing,
+            .persisting, .savingCurrent:
+            precondition(durable.acceptedEpoch >= epoch, "a promise is durable before it is sent")
+        case .synchronized, .active:
+            precondition(
+                durable.currentEpoch == epoch, "the epoch is entered before it is acknowledged")
+            precondition(!durable.hasMarker, "entering an epoch ends a recovery")
+        }
+        service?.observerMaster?.checkInvariants(durable)
+    }
+}

@@ -1,0 +1,143 @@
+import AviaryWire
+import TestSupport
+import Testing
+
+@testable import Zab
+
+/// Where an ensemble goes on without an operator, and where it must not.
+@Suite(.unit)
+struct HealingTests {
+    /// One letter for each voter: complete, empty, damaged, or a dash if it is absent.
+    private func basis(
+        _ voters: String, in verifier: QuorumVerifier? = nil,
+        _ change: (inout LogSummary) -> Void = { _ in }
+    ) -> ElectionBasis? {
+        var complete = LogSummary.complete()
+        let ids = (1...Int64(voters.count)).map { ServerID($0) }
+        complete.leaderVoters = ids
+        change(&complete)
+        let summaries: [Character: LogSummary] = ["c": complete, "e": .empty, "d": .damaged]
+        let present = zip(ids, voters).map { (id: $0, summary: summaries[$1]) }.filter {
+            $0.summary != nil
+        }
+        return Attendance(present, in: verifier ?? .init(majorityOf: ids), isStatic: true).basis(
+            mayFound: false)
+    }
+
+    // MARK: The condition for an epoch
+
+    @Test(arguments: ["cc-", "ce", "cce-", "ccd-", "ccee", "ccce--"])
+    func `a quorum goes on if the absent and recovering voters are not a quorum`(voters: String) {
+        #expect(basis(voters) == .quorum)
+    }
+
+    @Test(arguments: ["ce-", "cc--", "cee-", "ccee-", "ccee--"])
+    func `voters wait if they are too few, or an absent one may have the only copy`(voters: String)
+    {
+        #expect(basis(voters) == nil)
+    }
+
+    @Test func `weights decide whether the absent and recovering voters are a quorum`() {
+        let weights = QuorumVerifier(groups: [
+            .init([.init(ServerID(1), weight: 2), .init(ServerID(2)), .init(ServerID(3))])
+        ])
+        #expect(basis("ce-", in: weights) == .quorum)
+        #expect(basis("ec-", in: weights) == nil)
+    }
+
+    @Test func `the list of an earlier leader counts while the files are being edited`() {
+        #expect(basis("cc-e") { $0.leaderVoters = servers(1, 2, 3) } == .quorum)
+        #expect(basis("ec-c") { $0.leaderVoters = servers(1, 2, 3) } == nil)
+        #expect(basis("cce-") { $0.leaderVoters = servers(1, 2, 3, 4, 5) } == nil)
+    }
+
+    @Test func `voters that do not know their last leader's list wait for all others`() {
+        #expect(basis("cc-e") { $0.leaderVoters = [] } == nil)
+        #expect(basis("ccee") { $0.leaderVoters = [] } == .quorum)
+    }
+
+    @Test func `after an accepted loss a damaged voter is the reason for waiting`() {
+        var own = LogSummary.complete()
+        own.lostVoters = servers(3)
+        var bench = PeerBench(1, with: own)
+        bench.hear(2, .damaged)
+        #expect(bench.peer.waiting == .damaged(servers(2)))
+    }
+
+    @Test func `an accepted loss ends the wait only for the voters that it names`() {
+        #expect(basis("ce-") { $0.lostVoters = servers(3) } == .bestSurvivor)
+        #expect(basis("cee--") { $0.lostVoters = servers(5) } == nil)
+        #expect(basis("cd-") { $0.lostVoters = servers(3) } == nil)
+        #expect(basis("c--") { $0.lostVoters = servers(2, 3) } == nil)
+    }
+
+    @Test func `a best survivor passes the elections it missed after an epoch from the clock`() {
+        var bench = PeerBench(3, with: .complete(upTo: zxid(PeerBench.clockEpoch, 7)))
+        bench.win(as: 3, with: [1: .empty, 2: .empty])
+        for server in [1, 2] as [Int64] { bench.introduce(server, .empty) }
+        let epoch = bench.savedEpochs?.accepted ?? 0
+        #expect(epoch > PeerBench.clockEpoch + 30)
+    }
+
+    @Test func `a late learner does not void the promise of a slow one`() {
+        var bench = PeerBench(3, with: .complete())
+        bench.win(as: 3, with: [1: .complete()])
+        bench.introduce(1, .complete())
+        bench.step(.epochsSaved)
+        bench.introduce(2, .complete())
+        bench.promise(link: 1)
+        #expect(bench.savedSummary != nil)
+    }
+
+    @Test(arguments: [false, true])
+    func `an empty newcomer copies from a leader only if that has a follower`(hasFollower: Bool) {
+        var bench = PeerBench(3, of: hasFollower ? 5 : 3, with: .empty)
+        _ = bench.pass(1000)
+        if hasFollower { bench.hear(1, .complete(), for: (2, .complete()), .following) }
+        bench.hear(2, .complete(), for: (2, .complete()), .leading)
+        #expect(bench.effects.contains(.connect(to: ServerID(2), LinkID(1))) == hasFollower)
+    }
+
+    // MARK: Rule 9: a torn batch
+
+    @Test func `a torn voter waits for an absent one, but not forever`() {
+        var bench = PeerBench(1, with: .complete(), .torn)
+        bench.hear(2, .complete())
+        _ = bench.pass(800)
+        #expect(bench.vote?.zxid == Zxid.none && bench.peer.waiting == .tornBatch(servers(3)))
+        _ = bench.pass(200)
+        #expect(bench.pass(200).contains(.connect(to: ServerID(2), LinkID(1))))
+    }
+
+    /// Server 3 has the batch, and does not run for leader yet.
+    @Test func `a torn voter does not outvote a reachable log that is longer`() {
+        let longer = LogSummary.complete(upTo: zxid(5, 9))
+        var bench = PeerBench(1, with: .complete(), .torn)
+        bench.hear(2, .complete())
+        bench.hear(3, longer, for: (2, .complete()))
+        for _ in 0..<10 { #expect(bench.pass(10_000) == []) }
+        #expect(bench.peer.waiting == .tornBatch(servers(3)))
+        bench.hear(3, longer)
+        #expect(bench.pass(200).contains(.connect(to: ServerID(3), LinkID(1))))
+    }
+
+    // MARK: History ids
+
+    @Test func `an id that was drawn for existing data says nothing about an earlier log`() {
+        var redrawn = LogSummary.complete(upTo: zxid(8, 2), id: HistoryID(value: 88, epoch: 8))
+        #expect(redrawn.conflicts(with: .complete()))
+        redrawn.lineage.enter(8, nonce: 88, after: zxid(7, 3))
+        #expect(!redrawn.conflicts(with: .complete()))
+        #expect(redrawn.conflicts(with: .complete(upTo: zxid(8, 1))))
+    }
+
+    @Test func `a follower of an Apache leader deletes its id before it stores any history`() {
+        var bench = PeerBench(1, with: .complete())
+        bench.elect(3, with: 3)
+        bench.step(.leaderConnected(LinkID(1)))
+        _ = bench.fromLeader(.leaderInfo(zxid(10, 0), protocolVersion: 0x1_0000))
+        bench.step(.epochsSaved)
+        _ = bench.fromLeader(.diff(zxid(5, 7)))
+        #expect(bench.savedSummary != nil && bench.peer.summary.history == nil)
+    }
+}
