@@ -13,7 +13,7 @@ package struct DataCommand: ParsableCommand {
         abstract: "Verify, repair or recover a server's data.",
         subcommands: [
             VerifyDataCommand.self, SetAsideCommand.self, RepairCommand.self,
-            RestoreSubtreeCommand.self, RecoverQuorumCommand.self,
+            RestoreSubtreeCommand.self, AcceptLossCommand.self, RecoverQuorumCommand.self,
         ])
 }
 

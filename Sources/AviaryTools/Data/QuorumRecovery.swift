@@ -1,12 +1,9 @@
-import AviaryClient
 import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
 import AviarySystem
 import AviaryText
 import AviaryWire
-import NIOCore
-import NIOPosix
 import Zab
 
 /// Forces a stopped member to become the only voter, and keeps its directory locked while doing so.
@@ -35,7 +32,6 @@ struct QuorumRecovery: ~Copyable {
     private let recovered: QuorumPeer.Recovered
     private let salvage: SurvivorSalvage?
 
-    private static let connectTimeout = TimeAmount.seconds(3)
     private static let alternatives = "run this on another survivor, or restore a backup"
 
     /// Plans the recovery, without changing any file.
@@ -135,22 +131,9 @@ struct QuorumRecovery: ~Copyable {
         }
     }
 
-    /// Throws if another member is running. It probes the election port, on which a running member
-    /// always listens, with or without TLS or a quorum.
+    /// Throws if another member is running.
     func checkThatOthersAreDown() async throws(StorageError) {
-        let loop = MultiThreadedEventLoopGroup.singleton.next()
-        let probes = others.flatMap { member in
-            member.addresses.map { address in
-                let host = Host(name: address.host, port: address.electionPort)
-                return (member.id, host, Transport.tcp.connect(host, loop, Self.connectTimeout))
-            }
-        }
-        var running: [String] = []
-        for (id, host, probe) in probes {
-            guard let channel = try? await probe.get() else { continue }
-            channel.close(promise: nil)
-            running.append("server \(id) is running at \(host)")
-        }
+        let running = await RunningMembers.among(others)
         if running.isEmpty { return }
         throw StorageError(
             .inUse,
