@@ -32,7 +32,8 @@ struct CheckConfigCommand: ParsableCommand {
         commandName: "check",
         abstract: "Validate a zoo.cfg without starting a server.",
         discussion: """
-            Prints warnings, then the effective settings. Nothing is started and \
+            Prints warnings, then the effective settings. The members are those that the server \
+            would use, which after a reconfiguration are stored with its data. Nothing is started and \
             nothing is written. Exit status: 0 if a server would start with the file, 1 if it \
             would start with warnings, 2 if it would not. Some warnings about keys that \
             have no effect leave the status at 0.
@@ -44,8 +45,8 @@ struct CheckConfigCommand: ParsableCommand {
     var json = false
 
     func run() throws {
-        let configuration: ServerConfiguration
-        let warnings: [ConfigurationWarning]
+        var configuration: ServerConfiguration
+        var warnings: [ConfigurationWarning]
         do throws(ConfigurationError) {
             (configuration, warnings) = try source.read()
         } catch {
@@ -53,6 +54,7 @@ struct CheckConfigCommand: ParsableCommand {
         }
         do throws(LaunchError) {
             try Server.checkLogins(configuration)
+            if let note = try configuration.adoptStoredMembers() { warnings.append(note) }
         } catch {
             throw unusable(error.message)
         }
