@@ -61,7 +61,19 @@ class LargeAndSlow(SecuredCase):
         self.assertEqual(written, behind.nodes())
 
     def test_a_member_joins_although_much_is_written_during_its_snapshot(self):
-        leader, _, joiner = self.deploy()
+        self.join_during(lambda leader: loads.overwrite(leader, loads.MANY_VALUES))
+
+    def test_a_member_joins_although_the_leader_purges_during_its_snapshot(self):
+        def write_until_purged(leader):
+            for _ in range(2):
+                before = leader.snapshots() - leader.unfinished_snapshots()
+                wait(lambda before=before: loads.write_small(leader, 200) or not before & leader.snapshots(), "a purge")
+
+        self.join_during(write_until_purged, "snapCount=100")
+
+    def join_during(self, load, *settings):
+        """Checks that an emptied member needs only one snapshot."""
+        leader, _, joiner = self.deploy(*settings)
         loads.fill(leader, 20)
         joiner.kill()
         wipe(joiner)
@@ -69,7 +81,7 @@ class LargeAndSlow(SecuredCase):
         joiner.narrow("1mbit")
         joiner.spawn()
         wait(lambda: leader.monitored("snap_count") > snapshots, "that the leader sends its tree")
-        loads.overwrite(leader, loads.MANY_VALUES)
+        load(leader)
         joiner.narrow(None)
         self.serving()
         self.assertEqual(snapshots + 1, leader.monitored("snap_count"))
