@@ -64,11 +64,11 @@ extension DiskThreads {
     }
 
     private func save(_ membership: Membership, _ driver: ServerDriver) throws(StorageError) {
-        // A member that is removed while it serves keeps following, as Apache's does.
+        // A serving member may still be needed to commit its own removal.
         let hasServed = driver.enter { core, _, _ in core.commitPoint != nil }
         try member.withLock { member throws(StorageError) in
             try member?.save(membership)
-            if !hasServed { try member?.checkSameEnsemble() }
+            if !hasServed || membership.proposed == nil { try member?.checkSameEnsemble() }
         }
         do throws(StorageError) {
             try member.withLock { member throws(StorageError) in try member?.mirror(membership) }

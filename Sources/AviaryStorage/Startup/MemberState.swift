@@ -58,7 +58,7 @@ package struct MemberState: Sendable {
         history = summary.history
     }
 
-    /// Repeats the startup's check of `zoo.cfg`, for a member that was removed while it was down.
+    /// Repeats the startup's check of `zoo.cfg`, for a member that learns of its removal only later.
     package func checkSameEnsemble() throws(StorageError) {
         try membership.checkSameEnsemble(as: settings.listed.committed, of: settings.server)
     }

@@ -142,7 +142,7 @@ extension StoredMembership {
     func checkSameEnsemble(as listed: EnsembleConfiguration, of server: ServerID)
         throws(StorageError)
     {
-        let voters = (committed.members + latest.members).filter { !$0.isObserver }
+        let voters = latest.members.filter { !$0.isObserver }
         let namesVoter = voters.contains { voter in listed.members.contains(where: voter.mayBeSame)
         }
         // Without a record of earlier lists, go by the ids: servers that join later get higher ones.
