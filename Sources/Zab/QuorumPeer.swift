@@ -303,7 +303,11 @@ package struct QuorumPeer: ~Copyable, Sendable {
         else { return }
         let own = election.own
         let theirs = LogSummary(of: sender, in: vote) ?? election.peers.summaries[sender]
-        let overrules = !own.hasData && vote.state == .leading && theirs?.hasData == true
+        // A learner speaks for its leader if this server's list would never make it ask that leader.
+        let speaksForLeader =
+            vote.state == .leading
+            || vote.state != .looking && !membership.verifier.voters.contains(vote.leader)
+        let overrules = !own.hasData && speaksForLeader && theirs?.hasData == true
         let isForeign =
             theirs.map {
                 let mustHaveData = own.hasData || own.history != nil && $0.history == nil

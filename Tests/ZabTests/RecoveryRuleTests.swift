@@ -342,6 +342,15 @@ struct RecoveryRuleTests {
         #expect(bench.peer.membership.committed.voters == current.voters)
     }
 
+    @Test func `a follower's list replaces an empty member's list that lacks the leader`() {
+        let old = EnsembleConfiguration(voters: servers(2)).versioned(zxid(9, 2))
+        let current = EnsembleConfiguration(voters: servers(2, 3)).versioned(zxid(5, 1))
+        var bench = PeerBench(1, with: .empty) { $0.mayReconfigure = true }
+        bench.hear(4, .foreign, members: old)
+        bench.hear(2, .complete(), for: (3, .complete()), .following, members: current)
+        #expect(bench.peer.membership.committed.voters == current.voters)
+    }
+
     /// Server 1 entered the first epoch, and has missed all writes. Server 3 has them, and is down.
     @Test func `a voter without transactions does not help another history to a quorum`() {
         var bench = PeerBench(1, with: .complete(upTo: .init(epoch: 5)).withoutTransactions)
