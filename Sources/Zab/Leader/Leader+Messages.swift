@@ -18,6 +18,10 @@ extension Leader {
             receive(messages[index], from: link, at: now, &durable, into: &effects)
         }
         if let index = index(of: link) { noteAlive(index, at: now) }
+        // This learner may have been the one that was silent.
+        if stage == .synchronizing, stepDownReason == nil {
+            advance(&durable, at: now, into: &effects)
+        }
     }
 
     private mutating func receive(

@@ -13,12 +13,21 @@ extension Leader {
         }
         if stage == .synchronizing {
             guard durable.currentEpoch == epoch,
-                durable.membership.verifier.isQuorum(servers { $0.phase >= .synchronized })
+                durable.membership.verifier.isQuorum(
+                    servers { $0.phase >= .synchronized && wasHeardRecently($0, at: now) })
             else { return }
             establish(&durable, at: now, into: &effects)
         }
         activate(into: &effects)
         invite(durable, into: &effects)
+    }
+
+    /// Whether a learner would count as alive for a serving leader. Until the epoch is established,
+    /// the silence limit may be longer, and so the learner may have left for another leader.
+    private func wasHeardRecently(_ handler: LearnerHandler, at now: Instant) -> Bool {
+        let excess = (establishment?.silenceLimit ?? 0) - settings.silenceLimit
+        return excess <= 0 || !handler.hasHeartbeats
+            || handler.aliveUntil > now.adding(milliseconds: excess)
     }
 
     /// Extends the synchronization timeouts of the leader and the waiting learners, because a
