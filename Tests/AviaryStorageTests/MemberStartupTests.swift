@@ -109,6 +109,15 @@ struct MemberStartupTests {
                 && recovered.lastZxid == Zxid(epoch: 1))
     }
 
+    @Test func `a member whose lineage is cut off anywhere is recovering`() throws {
+        try follow(start())
+        var files = SimulatedFiles(disk: disk)
+        for size in (0..<(try #require(disk.sizes[LineageFile.name])) - 1).reversed() {
+            try files.truncate(LineageFile.name, to: size)
+            #expect(try start(isDry: true).recovered.condition.isRecovering, "at \(size)")
+        }
+    }
+
     @Test func `a damaged member changes no file, and keeps its history id`() throws {
         try follow(start())
         var files = SimulatedFiles(disk: disk)

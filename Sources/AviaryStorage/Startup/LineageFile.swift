@@ -47,7 +47,8 @@ package enum LineageFile {
             summary.lineage.append(
                 Lineage.Epoch(number: epoch, nonce: nonce, base: Zxid(Int64(bitPattern: base))))
         }
-        guard let stored else { return summary }
+        // Without a checksum or an epoch, the file has probably lost everything after its first line.
+        guard let stored else { return summary.lineage.epochs.isEmpty ? nil : summary }
         return stored == checksum(of: text(of: summary.lineage)) ? summary : nil
     }
 
