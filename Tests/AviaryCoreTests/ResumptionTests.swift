@@ -43,7 +43,8 @@ struct ResumptionTests {
         later.shake(session: session, password: session.password)
         _ = harness.saidToLeader()
         earlier.send(.create) { $0.writeCreate("/stale") }
-        #expect(harness.saidToLeader().isEmpty && earlier.isClosed)
+        #expect(harness.saidToLeader().isEmpty)
+        #expect(earlier.replies().isEmpty && earlier.isClosed)
     }
 
     @Test(arguments: [false, true])
