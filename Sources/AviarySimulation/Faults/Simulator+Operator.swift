@@ -17,7 +17,9 @@ extension Simulator {
             // voter's history differs from its own.
             let voter = Int(other.rawValue) - 1
             let isDamaged = checker.replicas[voter].damagedLog != nil
-            if !checker.goTogether(server.member, voter), !isDamaged, !checker.hadRollback {
+            if mayHaveTwoHistories, !checker.goTogether(server.member, voter), !isDamaged,
+                !checker.hadRollback
+            {
                 fail(
                     .historiesStayApart,
                     "\(id) stepped down because of epoch \(epoch) of \(other), which has another"
