@@ -10,7 +10,7 @@ extension ProtocolChecker {
     enum Loss {
         /// No voter's disk holds the transaction any more.
         case everyCopy
-        /// A quorum of voters was given the disks of another history.
+        /// So many voters were given the disks of another history that the rest are not a quorum.
         case otherHistory
         /// A quorum of empty voters has waited for `foundingWait`, and so may bootstrap a new
         /// ensemble.
@@ -109,9 +109,8 @@ extension ProtocolChecker {
             }
             if isQuorum(founders) { return .founding }
         } else if shared == 0 || replicas[leader].restoredAt != restoredAt {
-            if isQuorum(voters.filter { shareOrigin($0, leader) && !replicas[$0].wasEmptied }) {
-                return .otherHistory
-            }
+            let rest = voters.filter { !shareOrigin($0, leader) || replicas[$0].wasEmptied }
+            if !isQuorum(rest) { return .otherHistory }
         }
         return hadRollback ? .rollback : nil
     }
