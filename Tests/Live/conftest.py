@@ -30,7 +30,11 @@ def pytest_configure(config):
 
 
 def pytest_itemcollected(item):
-    for name in groups.markers(item.path.stem, item.cls, item.name):
+    try:
+        names = groups.markers(item.path.stem, item.cls, item.name)
+    except LookupError as error:
+        raise pytest.UsageError(error) from None
+    for name in names:
         item.add_marker(name)
 
 

@@ -362,6 +362,8 @@ def main():
     parser.add_argument('--seed', type=int, default=None, help='of all that is chosen at random')
     parser.add_argument('--keep', action='store_true', help='keep the data directory even if all is well')
     options = parser.parse_args()
+    if min(options.kills, options.writers) < 1:
+        parser.error('--kills and --writers must be at least 1')
     options.seed = random.randrange(1 << 32) if options.seed is None else options.seed
     print(f'seed {options.seed}', flush=True)
     test = CrashTest(options)
