@@ -3,43 +3,22 @@ import DequeModule
 import NIOCore
 package import Zab
 
-/// A complete server without I/O: the tree, sessions, watches and requests in flight.
+/// A complete server without I/O. It routes requests between the parts that own the state:
+/// `ConnectionTable`, `Authenticator`, `SessionLifecycle`, `WritePipeline`, `QuorumPeer` and `Database`.
 ///
 /// A driver calls `receive` with what clients send, and `step` with events. Every entry point that
-/// emits effects begins with `enter` and ends with `leave`; the methods between them use `now` and
-/// `effects`.
+/// emits effects begins with `enter` and ends with `leave`; the methods between them use `context`.
 package struct ServerCore: ~Copyable, Sendable {
     package let settings: ServerSettings
-    package internal(set) var tree: DataTree
-    package internal(set) var statistics = Statistics()
-    package internal(set) var watches: WatchTable
-    var connections = ConnectionTable()
-    var sessions: SessionTracker
-    var closedSessions = ClosedSessions()
-    /// The zxid of the last closeSession in a full slice of session expiries. The next slice waits
-    /// until it is applied.
-    var expiryBarrier = Zxid.zero
-    /// Sessions that may not reconnect here for now; tests use this to cut a client off.
-    package var barred: Set<SessionID> = []
-    var preparer: WritePreparer
-    let authentication: Authentication
-    let frames: FrameDecoder
-
-    /// The current time, as last supplied by the driver.
-    private(set) var now: Now
-    /// The driver's effects between `enter` and `leave`; otherwise empty.
-    var effects = StepEffects()
-
-    /// The requests that are proposed but not yet committed, in order.
-    var inFlight = Backlog<InFlight>()
-    var entries = EntryPool()
-    var lastProposed: Zxid
-    var throttle: RequestThrottle
-    var buffers: BufferLedger
+    var context: StepContext
+    var database: Database
+    var connections: ConnectionTable
+    var sessions: SessionLifecycle
+    var pipeline: WritePipeline
+    var authenticator: Authenticator
     /// The tree limits that the other members have announced to this leader.
     var learnerTreeLimits: [ServerID: Int] = [:]
     var extensionSupport: ExtensionSupport
-    var connectionThrottle: ConnectionThrottle
     var peer: QuorumPeer
     /// When the role last changed, or this server started; in monotonic milliseconds.
     package internal(set) var roleSince: Int64 = 0
@@ -54,44 +33,18 @@ package struct ServerCore: ~Copyable, Sendable {
     var learnerWindows: LearnerWindows
     /// The leader's tree, while its snapshot is being installed on disk.
     var incomingTree: DataTree?
-    /// Up to this zxid a fuzzy snapshot may be ahead of the log, so digests are not checked.
-    var foreignUntil = Zxid.zero
     /// This server has no leader and serves clients that only read (`readonlymode.enabled`).
     package internal(set) var isReadOnly = false
     /// When read-only mode starts, unless a leader is found first.
     var readOnlyFrom: Int64?
     /// The text of the configuration node, in an ensemble.
     var configuration: ByteString?
-    /// Connections that have not sent a connect request, in arrival order.
-    private var sessionless = Backlog<(due: Int64, id: ConnectionID)>()
     var snapshotPolicy: SnapshotPolicy
     var reaper: ContainerReaper
-    var clientsAhead = ClientsAhead()
     var audits: AuditTracker
-    var loginThrottle = LoginThrottle()
-    var abandonedWatches = AbandonedWatches()
-    var tenants: TenantTable
-    /// Rate-limits digest mismatch notices. After one mismatch, every later digest differs too.
-    var mismatchNotices = NoticePace(perMinute: 5)
-    /// The rate limit on changes reported to the console; nil unless the console is observing
-    /// changes.
-    package var observedChanges: ObservedChanges?
-    /// The tree's digest after every 128th transaction, the newest last.
-    package var digests: [(zxid: Zxid, digest: UInt64)] { Array(recentDigests) }
-    var recentDigests: Deque<(zxid: Zxid, digest: UInt64)> = []
-
-    /// The work done for the requests of this socket read; see `ServerSettings.maximumTurnWork`.
-    package internal(set) var turnWork = 0
-
     /// An existential forces the compiler to pass a core by address. Otherwise each call of a
     /// non-mutating method copies all 3 KB of it to the stack.
     private let isHandedOnByAddress: any Sendable = true
-
-    // Reused so that a request allocates nothing.
-    var events = WatchEvents()
-    var firedSlots: [UInt32] = []
-    /// The recipients of the events that `notifyOfEvents` has batched.
-    var batchSlots: [UInt32] = []
 
     /// Whether the server is standalone or a member of an ensemble.
     package enum Standing: Sendable {
@@ -109,53 +62,50 @@ package struct ServerCore: ~Copyable, Sendable {
         at now: Now
     ) {
         self.settings = settings
-        self.now = now
-        self.authentication = authentication
-        frames = FrameDecoder(maximumLength: settings.maximumFrameLength)
-        throttle = RequestThrottle(settings)
+        context = StepContext(settings: settings, now: now)
+        let access = AccessControl(settings, authentication)
+        pipeline = WritePipeline(settings, access, for: tree)
+        database = Database(tree, access, hashSeed: randomSeed)
+        connections = ConnectionTable(settings)
+        sessions = SessionLifecycle(settings, seed: randomSeed, at: now)
+        authenticator = Authenticator(authentication, settings)
         learnerWindows = LearnerWindows(limit: settings.learnerWindowBytes)
-        buffers = BufferLedger(MemoryBudget(limitBytes: settings.memoryLimitBytes, settings))
-        tenants = TenantTable(settings.tenants)
         extensionSupport = ExtensionSupport(settings.server, stored: storedSupporters)
         audits = AuditTracker(seed: randomSeed)
-        watches = WatchTable(hashSeed: randomSeed)
         snapshotPolicy = SnapshotPolicy(settings: settings, seed: randomSeed)
-        connectionThrottle = ConnectionThrottle(
-            settings.connectionThrottle, seed: randomSeed, at: now)
         reaper = ContainerReaper(settings: settings, at: now)
-        lastProposed = tree.lastProcessedZxid
-        preparer = WritePreparer(
-            settings, AccessControl(settings, authentication), digest: tree.digest)
-        sessions = SessionTracker(
-            server: settings.server, tickMilliseconds: settings.tickTimeMilliseconds, at: now)
         switch standing {
         case .standalone:
-            peer = QuorumPeer(alone: settings.server, lastZxid: lastProposed)
+            peer = QuorumPeer(alone: settings.server, lastZxid: pipeline.lastProposed)
             configuration = nil
         case .member(let quorum, let recovered):
             peer = QuorumPeer(quorum, recovered)
             // A fuzzy snapshot from an Apache leader may have arrived just before this server
             // stopped.
-            foreignUntil = recovered.floor
+            database.foreignUntil = recovered.floor
             configuration = quorum.ensemble.text
         }
-        self.tree = tree
+        updateCeiling()
+        updateAnnouncement()
     }
+
+    package var tree: DataTree { @inline(__always) _read { yield database.tree } }
+    var now: Now { context.now }
+    /// The work done in a connection's last turn; see `ServerSettings.maximumTurnWork`.
+    package var turnWork: Int { context.turnWork }
 
     /// Borrows the driver's effects until `leave`. Entry points do not call each other.
     @inline(__always)
     mutating func enter(_ output: inout StepEffects, at time: Now? = nil) {
-        if let time { now = time }
-        swap(&effects, &output)
+        if let time { context.now = time }
+        swap(&context.effects, &output)
     }
-
-    @inline(__always)
-    mutating func advance(to time: Now) { now = time }
 
     @inline(__always)
     mutating func leave(_ output: inout StepEffects) {
         shrinkListings()
-        swap(&effects, &output)
+        connections.submittedCount = pipeline.count + forwarded.count
+        swap(&context.effects, &output)
     }
 
     // MARK: Events
@@ -187,17 +137,17 @@ package struct ServerCore: ~Copyable, Sendable {
             drive(.persisted(zxid))
         case .snapshotEnded:
             snapshotPolicy.ended()
-        case .storageStalled: sessions.pause()
-        case .storageResumed: sessions.resume(at: now)
+        case .storageStalled: sessions.pauseExpiry()
+        case .storageResumed: sessions.resumeExpiry(at: now)
         case .quorum(let event):
             expectHandOver(before: event)
             drive(event)
         case .deadlinePassed:
-            closeSessionless()
-            sweepAbandonedWatches()
-            sweepBacklogs()
-            tree.freeDeletedNodes()
-            resumeDelayed()
+            connections.closeSessionless(&context)
+            database.sweepAbandonedWatches(&connections, &context)
+            connections.sweepBacklogs(&context)
+            database.tree.freeDeletedNodes()
+            connections.resumeDelayed(&context)
             if let due = peer.deadline, due.milliseconds <= now.monotonicMilliseconds {
                 drive(.deadlinePassed)
                 if isLeading { handOverIfRequested() }
@@ -216,9 +166,10 @@ package struct ServerCore: ~Copyable, Sendable {
     /// When the driver is to send `deadlinePassed`, in monotonic milliseconds.
     package var deadline: Int64 {
         let due = min(
-            sessionless.first?.due ?? .max, peer.deadline?.milliseconds ?? .max,
-            readOnlyFrom ?? .max, abandonedWatches.deadline, tenants.deadline, buffers.deadline,
+            connections.deadline, peer.deadline?.milliseconds ?? .max,
+            readOnlyFrom ?? .max, database.abandonedWatches.deadline,
             tree.unfreed.isEmpty ? .max : now.monotonicMilliseconds + 1)
+        let expiryDeadline = sessions.expiryDeadline(applied: tree.lastProcessedZxid, at: now)
         if isLeading {
             // Never return a time in the past: the reaper's deadline may have passed while it
             // waited for a commit, and `CoreTimer` would mistake the late timer for a process
@@ -240,8 +191,8 @@ package struct ServerCore: ~Copyable, Sendable {
         // Without a leader the tree may hold uncommitted transactions, which must not be written to
         // a snapshot (the "dirty snapshot" problem in ZooKeeper's Leader.lead).
         guard peer.role != .looking, snapshotPolicy.begin() else { return }
-        if rollsLog { effects.disk.append(.rollLog) }
-        effects.disk.append(.writeSnapshot(tree.snapshot))
+        if rollsLog { context.effects.disk.append(.rollLog) }
+        context.effects.disk.append(.writeSnapshot(tree.snapshot))
     }
 
     // MARK: Connections
@@ -253,16 +204,7 @@ package struct ServerCore: ~Copyable, Sendable {
     ) -> ConnectionID? {
         enter(&output, at: now)
         defer { leave(&output) }
-        if let end = connections.refusal(of: remote, settings) {
-            statistics.connectionsRejected += 1
-            effects.notices.append(
-                .connectionEnded(EndedConnection(remote: remote, session: .none, end: end)))
-            return nil
-        }
-        let id = connections.add(remote: remote, at: now)
-        let due = now.monotonicMilliseconds + settings.sessionlessTimeoutMilliseconds
-        sessionless.append((due: due, id: id))
-        return id
+        return connections.connect(from: remote, &context)
     }
 
     /// Removes a closed connection. Its session lives on until it times out.
@@ -279,31 +221,14 @@ package struct ServerCore: ~Copyable, Sendable {
         let slot = id.slot
         let former = FormerConnection(connections[slot])
         let watched = connections[slot].watched
-        tenants.release(connections[slot].membership)
         if connections[slot].session != .none {
             sessions.detach(connections[slot].session, from: id)
         }
-        while throttle.popWaiting(on: &connections[slot]) != nil {}
-        discardBuffers(of: slot)
-        connections.remove(id)
-        removeWatches(watched, ofDeparted: slot)
+        connections.remove(id, &context)
+        database.removeWatches(watched, ofDeparted: slot, &connections, &context)
         // Source: NIOServerCnxn.handleFailedRead, ZooKeeper 3.9.5.
-        if byClient && former.end == nil { statistics.connectionsDropped += 1 }
-        releaseHeld()
+        if byClient && former.end == nil { context.statistics.connectionsDropped += 1 }
+        connections.releaseHeld(&context)
         return former
-    }
-
-    private mutating func closeSessionless() {
-        while let first = sessionless.first {
-            let isWaiting =
-                connections.contains(first.id) && connections[first.id.slot].phase == .new
-            if isWaiting && first.due > now.monotonicMilliseconds { return }
-            sessionless.popFirst()
-            if isWaiting {
-                statistics.sessionlessConnectionsExpired += 1
-                let limit = settings.sessionlessTimeoutMilliseconds
-                close(first.id.slot, .noSessionInTime(milliseconds: limit))
-            }
-        }
     }
 }

@@ -115,7 +115,7 @@ final class ServerDriver: Sendable {
     ///
     /// - Returns: the outbox to send immediately, and the work spent on the input.
     func receive(_ input: inout ByteBuffer, on id: ConnectionID, hasNewInput: Bool = true) -> (
-        outbox: ServerCore.Outbox, work: Int
+        outbox: Outbox, work: Int
     ) {
         var wakeUps = WakeUps()
         let turn = state.withLock { state in
@@ -131,7 +131,7 @@ final class ServerDriver: Sendable {
     }
 
     /// The outbox of a connection that has become writable again.
-    func takeOutbox(of id: ConnectionID) -> ServerCore.Outbox {
+    func takeOutbox(of id: ConnectionID) -> Outbox {
         state.withLock { $0.core.takeOutbox(of: id, at: Clock.now) }
     }
 
@@ -461,7 +461,7 @@ final class ServerDriver: Sendable {
             var listed: [ConnectionID] = []
             swap(&listed, &state.listed[loop])
             let now = Clock.now
-            return listed.compactMap { id -> (ConnectionID, ServerCore.Outbox?)? in
+            return listed.compactMap { id -> (ConnectionID, Outbox?)? in
                 guard state.core.isListed(id) else { return nil }
                 let takes = clients.isWritable(id) || state.core.discardsBacklog(id)
                 return (id, takes ? state.core.takeOutbox(of: id, at: now) : nil)

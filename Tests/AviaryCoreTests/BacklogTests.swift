@@ -28,7 +28,7 @@ struct BacklogTests {
         let client = harness.client()
         readBehindAWrite(client)
         #expect(harness.core.outstandingCount == 0)
-        #expect(harness.core.connections[client.id.slot].outbox.readableBytes < 31_000)
+        #expect(harness.core.connections[client.id.slot].flow.outbox.readableBytes < 31_000)
         client.send(.setData) { $0.writeSet("/a", "") }
         let replies = client.replies()
         #expect(replies.map(\.xid) == replies.map(\.xid).sorted() && replies.count == 42)

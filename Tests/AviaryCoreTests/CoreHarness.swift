@@ -170,7 +170,7 @@ final class TestClient {
     private var xid: Int32 = 0
     private(set) var isClosed = false
     /// What the core would have the driver do.
-    private(set) var next = ServerCore.Outbox.Next.read
+    private(set) var next = Outbox.Next.read
     private(set) var session = SessionID.none
     private var left = ByteBuffer()
 

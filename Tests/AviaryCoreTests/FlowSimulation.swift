@@ -221,18 +221,20 @@ final class FlowSimulation {
 
     private func checkLimits() throws(Violation) {
         // The drivers' buffers are measured here, and not taken from the core's accounts.
-        var bytes = harness.core.throttle.outstandingCost + harness.core.buffers.usage.queued
+        var bytes =
+            harness.core.connections.throttle.outstandingCost
+            + harness.core.connections.buffers.usage.queued
         for socket in clients.map(\.socket) where socket.closed == nil {
             let slot = socket.id.slot
             bytes += socket.unsentBytes + socket.readAheadBytes
-            bytes += harness.core.connections[slot].outbox.readableBytes
-            if !harness.core.connections[slot].overdue.isEmpty { cases.insert(.deferredReads) }
+            bytes += harness.core.connections[slot].flow.outbox.readableBytes
+            if !harness.core.connections[slot].flow.overdue.isEmpty { cases.insert(.deferredReads) }
         }
         let ceiling = harness.core.memoryBudget.ceilingBytes(
             treeBytes: harness.core.tree.memoryBytes)
         if bytes > ceiling { throw .overBudget(bytes: bytes) }
-        if harness.core.buffers.isUnderPressure { cases.insert(.pressure) }
-        if !harness.core.throttle.held.isEmpty { cases.insert(.throttled) }
+        if harness.core.connections.buffers.isUnderPressure { cases.insert(.pressure) }
+        if !harness.core.connections.throttle.held.isEmpty { cases.insert(.throttled) }
         // A burst of one second, and what each connection gets even above the rate.
         let limited = clients.filter { $0.tenants.contains(Self.limited) }
         let elapsed = Int(time - start)

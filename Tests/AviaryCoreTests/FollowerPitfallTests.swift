@@ -171,7 +171,7 @@ struct FollowerPitfallTests {
         #expect(client.create("/a")?.error == ZooKeeperError.notReadOnly.rawValue)
         #expect(client.get("/zookeeper")?.error == 0)
         #expect(harness.appended.isEmpty)
-        #expect(harness.core.lastProposed == .zero)
+        #expect(harness.core.pipeline.lastProposed == .zero)
         #expect(votes(harness).allSatisfy { $0.zxid == .zero })
         #expect(!votes(harness).isEmpty)
     }

@@ -179,7 +179,7 @@ struct HostileClientTests {
 
 extension CoreHarness {
     /// What one socket read brings about before anything else has its turn.
-    fileprivate func firstTurn(of bytes: ByteBuffer, on client: TestClient) -> ServerCore.Outbox {
+    fileprivate func firstTurn(of bytes: ByteBuffer, on client: TestClient) -> Outbox {
         var input = bytes
         var effects = StepEffects()
         core.receive(&input, on: client.id, at: now, into: &effects)

@@ -25,7 +25,7 @@ struct LargeSessionTests {
         harness.advance(milliseconds: 2)
         #expect(harness.core.watches.count == count - AbandonedWatches.sliceSize)
         for _ in 0..<2 { harness.advance(milliseconds: 2) }
-        #expect(harness.core.watches.count == 1 && harness.core.abandonedWatches.isEmpty)
+        #expect(harness.core.watches.count == 1 && harness.core.database.abandonedWatches.isEmpty)
         _ = writer.create("/n1")
         #expect(successor.replies().map(\.xid) == [SpecialXid.notification])
     }

@@ -75,7 +75,7 @@ struct LookupBatchTests {
     @Test func `pipelined reads of a large tree are answered in order`() {
         let client = harness.client()
         for number in 0..<LookupBatch.minimumNodes {
-            harness.core.tree.load(
+            harness.core.database.tree.load(
                 path: Array("/\(number)".utf8), data: [], acl: ACL.openToAll, stat: StatPersisted())
         }
         let numbers = (1...300).map { $0 * 200 }

@@ -15,7 +15,7 @@ struct RestoringTests {
         let source = CoreHarness()
         _ = source.client().create("/restored", "kept")
         var tree = DataTree(hashSeed: 42, extendedTypes: true)
-        swap(&tree, &source.core.tree)
+        swap(&tree, &source.core.database.tree)
         for session in tree.sessions.keys {
             let header = TxnHeader(
                 session: session, cxid: 0, zxid: tree.lastProcessedZxid, time: 0,

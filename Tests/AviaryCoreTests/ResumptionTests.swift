@@ -97,7 +97,9 @@ struct ResumptionTests {
         isGlobal: Bool
     ) throws {
         let harness = CoreHarness.member(1) { ($0.readOnlyMode, $0.localSessions) = (true, true) }
-        if isGlobal { harness.core.tree.load(session: session, timeoutMilliseconds: 10_000) }
+        if isGlobal {
+            harness.core.database.tree.load(session: session, timeoutMilliseconds: 10_000)
+        }
         harness.advance(milliseconds: 2000)
         try #require(harness.core.isReadOnly == true)
         let client = try #require(harness.connect())

@@ -18,7 +18,7 @@ final class SimulatedSocket {
     private var pending = ByteBuffer()
     /// Output that the client has not read. The kernel holds its beginning, and the driver the rest.
     private var outbound = ByteBuffer()
-    private var next = ServerCore.Outbox.Next.read
+    private var next = Outbox.Next.read
     private var readAheadLimit: Int? = BacklogReport.ownInputBytes
     private var probeAt = Int64.max
     private var (readsAhead, isCharged, hasUnseenInput) = (false, false, false)

@@ -12,7 +12,7 @@ struct SlicedWorkTests {
         let harness = CoreHarness()
         for _ in 0..<4 {
             let client = harness.client()
-            for _ in 0..<ServerCore.expirySliceWork / 2 { _ = client.create("/e", flags: 3) }
+            for _ in 0..<SessionLifecycle.expirySliceWork / 2 { _ = client.create("/e", flags: 3) }
         }
         harness.persistsAtOnce = false
         harness.advance(milliseconds: 12_000)
@@ -27,7 +27,7 @@ struct SlicedWorkTests {
     @Test func `a session that is renewed while it waits to expire lives on`() {
         let harness = CoreHarness()
         let (large, late) = (harness.client(), harness.client())
-        for _ in 0..<ServerCore.expirySliceWork { _ = large.create("/e", flags: 3) }
+        for _ in 0..<SessionLifecycle.expirySliceWork { _ = large.create("/e", flags: 3) }
         harness.advance(milliseconds: 12_000)
         _ = late.exists("/")
         harness.advance(milliseconds: 1)

@@ -157,7 +157,7 @@ struct ThrottleTests {
         client.disconnect()
         harness.persist()
         #expect(harness.core.outstandingCount == 0)
-        #expect(harness.core.throttle.outstandingCost == 0)
+        #expect(harness.core.connections.throttle.outstandingCost == 0)
     }
 
     // MARK: Handshakes

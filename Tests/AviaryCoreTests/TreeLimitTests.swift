@@ -54,7 +54,7 @@ struct TreeLimitTests {
     @Test func `writes in flight count against the tree limit`() {
         let harness = CoreHarness { $0.memoryLimitBytes = 50_000_000 }
         let client = harness.client()
-        harness.core.preparer.limitTree(to: TreeLimit(bytes: 30_000, server: ServerID(1)))
+        harness.core.pipeline.limitTree(to: TreeLimit(bytes: 30_000, server: ServerID(1)))
         harness.persistsAtOnce = false
         for number in 0..<20 { client.send(.create) { $0.writeCreate("/n\(number)", value) } }
         harness.persist()

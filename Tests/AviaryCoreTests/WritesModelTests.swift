@@ -30,7 +30,8 @@ struct WritesModelTests {
         #expect(harness.core.statistics.digestMismatches == 0)
         #expect(harness.core.tree.digest == harness.core.tree.recomputedDigest)
         let (isEmpty, hasNoACL) = (
-            harness.core.preparer.outstanding.isEmpty, harness.core.preparer.outstanding.hasNoACL
+            harness.core.pipeline.preparer.outstanding.isEmpty,
+            harness.core.pipeline.preparer.outstanding.hasNoACL
         )
         #expect(isEmpty)
         #expect(hasNoACL)

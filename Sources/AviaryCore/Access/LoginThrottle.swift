@@ -54,67 +54,6 @@ package struct LoginThrottle: Sendable {
     }
 }
 
-extension ServerCore {
-    /// Applies the login throttle to an attempt. Every password check must call this.
-    ///
-    /// - Returns: false if the attempt is throttled. The caller then must not reveal whether it was correct.
-    package mutating func admit(
-        _ attempt: LoginAttempt, isCorrect: Bool, at now: Now, into output: inout StepEffects
-    ) -> Bool {
-        enter(&output, at: now)
-        defer { leave(&output) }
-        return admit(attempt, isCorrect: isCorrect)
-    }
-
-    mutating func admit(_ attempt: LoginAttempt, isCorrect: Bool) -> Bool {
-        let isThrottled = loginThrottle.isThrottled(attempt, at: now.monotonicMilliseconds)
-        if isCorrect && !isThrottled { return true }
-        if !isThrottled { loginThrottle.addFailure(attempt, at: now.monotonicMilliseconds) }
-        countFailure(attempt, isThrottled: isThrottled)
-        return !isThrottled
-    }
-
-    /// Throttles an auth packet. `identities` is nil if the packet was refused.
-    package mutating func admit(
-        _ identities: [Identity]?, scheme: ByteString, from remote: RemoteAddress, at now: Now,
-        into output: inout StepEffects
-    ) -> Bool {
-        enter(&output, at: now)
-        defer { leave(&output) }
-        return admit(identities, scheme: scheme, from: remote)
-    }
-
-    mutating func admit(_ identities: [Identity]?, scheme: ByteString, from remote: RemoteAddress)
-        -> Bool
-    {
-        guard let identities else {
-            let name = ByteString(repairing: Array(scheme.bytes.prefix(32)))
-            countFailure(LoginAttempt(scheme: name, from: remote))
-            return true
-        }
-        guard let identity = identities.last, let user = identity.digestUser,
-            let isCorrect = isCorrect(digest: identity)
-        else { return true }
-        return admit(LoginAttempt(scheme: scheme, user: user, from: remote), isCorrect: isCorrect)
-    }
-
-    mutating func countFailure(_ attempt: LoginAttempt, isThrottled: Bool = false) {
-        statistics.authFailures += 1
-        effects.notices.append(.loginFailed(attempt, isThrottled: isThrottled))
-    }
-
-    /// Counts a rejected certificate or Kerberos ticket. These cannot be guessed, so they are not
-    /// throttled.
-    package mutating func countRefusedCredential() { statistics.authFailures += 1 }
-
-    var knownDigests: KnownDigests {
-        KnownDigests(superDigest: authentication.digest?.superDigest, rootACL: tree.acl(of: .root))
-    }
-
-    /// See `KnownDigests.isCorrect`.
-    package func isCorrect(digest identity: Identity) -> Bool? { knownDigests.isCorrect(identity) }
-}
-
 extension Identity {
     /// The user name of a `digest` identity, without the hash; nil for other schemes.
     package var digestUser: ByteString? {

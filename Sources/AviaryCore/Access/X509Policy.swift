@@ -31,15 +31,3 @@ package struct X509Policy: Sendable {
         return name == superUser ? [identity, .superUser] : [identity]
     }
 }
-
-extension ServerCore {
-    /// Records that a connection has completed its TLS handshake.
-    ///
-    /// - Parameter name: the subject of the client's certificate, in Java's format; nil if the
-    ///   client presented none.
-    package mutating func secured(_ id: ConnectionID, certificate name: ByteString?) {
-        guard connections.contains(id) else { return }
-        connections[id.slot].isEncrypted = true
-        if let name { add(authentication.x509.identities(of: name), to: id.slot) }
-    }
-}

@@ -19,15 +19,18 @@ extension ServerCore {
     /// Generates a transaction's audit lines. Call this before the transaction is applied.
     mutating func audit(_ bytes: RawSpan) throws(WireError) {
         let time = now.monotonicMilliseconds
-        guard try audits.record(bytes, in: tree, isMember: isMember, at: time, into: &effects)
+        guard
+            try audits.record(
+                bytes, in: database.tree, isMember: isMember, at: time, into: &context.effects)
         else { return }
-        audits.settle(as: role, since: roleSince, at: time, into: &effects)
+        audits.settle(as: role, since: roleSince, at: time, into: &context.effects)
     }
 
     /// Runs with each heartbeat, and when a role begins.
     mutating func settleAudits() {
         guard settings.audits else { return }
-        audits.settle(as: role, since: roleSince, at: now.monotonicMilliseconds, into: &effects)
+        audits.settle(
+            as: role, since: roleSince, at: now.monotonicMilliseconds, into: &context.effects)
         guard isLearner, peer.followsAviary else { return }
         drive(.forward(.audited(audits.written, writer: audits.writer)))
     }

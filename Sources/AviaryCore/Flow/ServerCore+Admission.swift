@@ -14,7 +14,15 @@ extension ServerCore {
         case unauthenticated
     }
 
-    package var outstandingCount: Int { inFlight.count + forwarded.count + throttle.parkedCount }
+    package var outstandingCount: Int {
+        pipeline.count + forwarded.count + connections.throttle.parkedCount
+    }
+
+    /// Resumes throttled connections after requests have completed.
+    mutating func resumeThrottled() {
+        connections.submittedCount = pipeline.count + forwarded.count
+        connections.releaseHeld(&context)
+    }
 
     /// - Parameters:
     ///   - isLast: no further input is buffered behind the frame.
@@ -23,22 +31,24 @@ extension ServerCore {
     mutating func admission(
         of frame: RawSpan, isLast: Bool, on slot: UInt32, reply: inout ByteBuffer
     ) -> Admission {
+        connections.submittedCount = pipeline.count + forwarded.count
         var demand = RequestThrottle.Demand(frameBytes: frame.byteCount)
-        if areBuffersFull, !isLast || !admitsLoneReads {
+        if connections.areBuffersFull, !isLast || !admitsLoneReads {
             demand.replyBytes = expectedBytes(frame, on: slot)
         }
         let isTurnOver =
             reply.readableBytes >= settings.maximumReplyBatchBytes
-            || turnWork >= settings.maximumTurnWork || connections[slot].isSuspended
-        if isTurnOver || isThrottled(slot, demand)
-            || (!tenants.isEmpty && isDelayedByRate(frame, on: slot, reply: &reply))
+            || context.turnWork >= settings.maximumTurnWork || connections[slot].isSuspended
+        if isTurnOver || connections.isThrottled(slot, demand)
+            || (!connections.tenants.isEmpty && isDelayedByRate(frame, on: slot, reply: &reply))
         {
-            connections[slot].input = .pending
-            connections[slot].demand = demand
+            connections[slot].flow.input = .pending
+            connections[slot].flow.demand = demand
             return .wait
         }
         let mayBeRefused =
-            !settings.requiredSchemes.isEmpty || connections[slot].isLate || !tenants.isEmpty
+            !settings.requiredSchemes.isEmpty || connections[slot].flow.isLate
+            || !connections.tenants.isEmpty
         return mayBeRefused ? verdict(on: frame, slot) : .admit
     }
 
@@ -47,9 +57,11 @@ extension ServerCore {
     /// been throttled for too long. Otherwise such reads could keep the buffers full forever and
     /// starve the throttled connections.
     private var admitsLoneReads: Bool {
-        if buffers.usage.unsent > 2 * buffers.budget.replyBytes { return false }
-        for id in throttle.held where connections.contains(id) {
-            guard case .throttled(let since) = connections[id.slot].input else { continue }
+        if connections.buffers.usage.unsent > 2 * connections.buffers.budget.replyBytes {
+            return false
+        }
+        for id in connections.throttle.held where connections.contains(id) {
+            guard case .throttled(let since) = connections[id.slot].flow.input else { continue }
             if now.monotonicMilliseconds - since > settings.stalledReaderMilliseconds {
                 return false
             }
@@ -64,70 +76,42 @@ extension ServerCore {
         else { return .admit }
         let code = OpCode(rawValue: header.type)
         if code?.kind == .authentication { return .admit }
-        if lacksAuthentication(slot) { return .unauthenticated }
-        if connections[slot].isLate, code != .ping, code != .closeSession {
-            statistics.throttledOperations += 1
+        if connections[slot].lacksIdentity(in: settings.requiredSchemes) { return .unauthenticated }
+        if connections[slot].flow.isLate, code != .ping, code != .closeSession {
+            context.statistics.throttledOperations += 1
             return .refuse(.throttledOp)
         }
-        let isOver = tenants.refusesRequest(code, on: &connections[slot], preparer.access)
+        let isOver = connections.tenants.refusesRequest(
+            code, on: &connections.slots[Int(slot)], database.access)
         return isOver ? .refuse(.quotaExceeded) : .admit
-    }
-
-    @inline(__always)
-    private func isThrottled(_ slot: UInt32, _ demand: RequestThrottle.Demand) -> Bool {
-        let cost = connections[slot].waitingCost + connections[slot].expectedReplyBytes
-        return throttle.holds(
-            demand, waitingCost: connections[slot].waiting.isEmpty ? nil : cost,
-            outstanding: outstandingCount, isFull: areBuffersFull)
-    }
-
-    /// The driver's next action on a connection's socket.
-    mutating func next(on slot: UInt32) -> Outbox.Next {
-        if !connections[slot].overdue.isEmpty { return .takeMore }
-        let input = connections[slot].input
-        if connections[slot].phase == .establishing { return input == .consumed ? .read : .wait }
-        if connections[slot].kerberos.isChecking || connections[slot].membership.isDelayed(at: now)
-        {
-            return .wait
-        }
-        guard isThrottled(slot, connections[slot].demand) else {
-            return input == .consumed ? .read : .takeMore
-        }
-        if input == .pending {
-            connections[slot].input = .throttled(since: now.monotonicMilliseconds)
-        }
-        if !connections[slot].isHeld {
-            connections[slot].isHeld = true
-            throttle.held.append(connections[slot].id)
-            statistics.throttleWaits += 1
-        }
-        return .wait
-    }
-
-    /// Resumes throttled connections after requests have completed, or buffers have drained.
-    mutating func releaseHeld() {
-        if throttle.held.isEmpty || outstandingCount > settings.globalOutstandingLimit { return }
-        var candidates: [ConnectionID] = []
-        swap(&candidates, &throttle.held)
-        for id in candidates where connections.contains(id) {
-            if isThrottled(id.slot, connections[id.slot].demand) {
-                throttle.held.append(id)
-            } else {
-                connections[id.slot].isHeld = false
-                list(id.slot)
-            }
-        }
-    }
-
-    /// Whether a connection's frames were held for longer than `throttled_op_wait_time`.
-    func isHeldTooLong(_ slot: UInt32) -> Bool {
-        guard case .throttled(let since) = connections[slot].input else { return false }
-        let limit = settings.throttledOpWaitMilliseconds
-        return limit > 0 && now.monotonicMilliseconds - since > limit
     }
 
     func expectedBytes(_ frame: RawSpan, on slot: UInt32) -> Int {
         guard connections[slot].phase == .established else { return 0 }
         return tree.expectedReplyBytes(frame, of: connections[slot].session)
+    }
+
+    /// Applies the next slice of a long setWatches, unless it is the last one or is malformed.
+    ///
+    /// - Returns: true if the frame must stay in the driver's buffer until the connection's next
+    ///   turn.
+    mutating func applySliceOfSetWatches(
+        _ frame: RawSpan, _ admission: Admission, on slot: UInt32, reply: inout ByteBuffer
+    ) -> Bool {
+        let begun = connections[slot].setWatchesCursor.take()
+        var reader = JuteReader(frame)
+        guard admission == .admit, connections[slot].phase == .established,
+            connections[slot].flow.waiting.isEmpty, let header = try? RequestHeader(from: &reader),
+            let code = OpCode(rawValue: header.type), code.setsWatches
+        else { return false }
+        var cursor = begun ?? SetWatchesCursor(code, at: now)
+        defer { connections[slot].setWatchesCursor = cursor }
+        guard !cursor.isAtLastSlice(of: reader.remaining),
+            let slice = try? cursor.nextSlice(of: reader)
+        else { return false }
+        database.rearm(slice, on: slot, reply: &reply, &connections, &context)
+        answerPingEarly(on: slot, waitingSince: cursor.begunAt, reply: &reply)
+        connections[slot].flow.input = .pending
+        return true
     }
 }

@@ -112,24 +112,24 @@ extension ServerSettings {
     fileprivate var maximumRemovalBytes: Int { min(maximumFrameLength, maximumTransactionBytes) }
 }
 
-extension ServerCore {
+extension DataTree {
     private static let typicalNameBytes = 32
 
     /// Estimates, from the applied tree, the bytes of deletes that a write's recursive removals
     /// will produce. These bytes count against the write window, since a small request can become a
     /// large transaction.
-    func expectedRemovalBytes(_ body: borrowing WriteBody) -> Int {
+    func expectedRemovalBytes(_ body: borrowing WriteBody, _ settings: ServerSettings) -> Int {
         guard body.usesExtensions,
             let operations = try? OperationOutline.all(in: body.code, body.reader)
         else { return 0 }
         var byteCount = 0
         for operation in operations where operation.code == .removeRecursive {
             var reader = JuteReader(body.reader.span(operation.body))
-            guard let request = try? VersionRecord(from: &reader), let id = tree.find(request.path)
+            guard let request = try? VersionRecord(from: &reader), let id = find(request.path)
             else { continue }
             let limit = Int(UInt32(bitPattern: request.version))
             let each = Subtree.deleteByteCount + request.path.byteCount + Self.typicalNameBytes
-            byteCount += min(limit, 1 + tree.descendantCount(of: id)) * each
+            byteCount += min(limit, 1 + descendantCount(of: id)) * each
         }
         return min(byteCount, settings.maximumRemovalBytes)
     }

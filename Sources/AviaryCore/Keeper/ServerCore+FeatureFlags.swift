@@ -2,13 +2,16 @@ package import AviaryWire
 import NIOCore
 import Zab
 
-/// Decides whether Keeper's extensions are announced, and announces them.
+/// Decides whether Keeper's extensions are announced.
 ///
 /// The server never has to withdraw an announcement: only the leader must understand Keeper's
 /// requests, and a change of leader closes every client connection.
 extension ServerCore {
     /// Whether a client that asks now is offered the extensions.
-    package var announcesExtensions: Bool { extensionBlockers.isEmpty }
+    package var announcesExtensions: Bool { database.announcesExtensions }
+
+    /// Call when the role, the members or the supporters have changed.
+    mutating func updateAnnouncement() { database.announcesExtensions = extensionBlockers.isEmpty }
 
     /// The members that keep the extensions off, sorted. A leader without support is named alone,
     /// because its learners hear nothing about each other.
@@ -24,45 +27,6 @@ extension ServerCore {
     private var memberIDs: [ServerID] {
         (membership.committed.members + (membership.proposed?.members ?? [])).map(\.id)
     }
-
-    // MARK: Clients
-
-    /// Chooses a connection's dialect. Call this for each request while the dialect is undecided.
-    mutating func chooseDialect(_ code: OpCode?, _ body: JuteReader, on slot: UInt32) {
-        if code == .ping || code?.kind == .authentication { return }
-        let isKeepers = Self.asksForFeatures(code, body) && announcesExtensions
-        connections[slot].dialect = isKeepers ? .keeper : .zooKeeper
-    }
-
-    /// Answers a getData for Keeper's feature flags, which are not stored in the tree. Call this
-    /// after a read has found no node.
-    ///
-    /// - Returns: false if the read is not answered here, and so fails with `noNode`.
-    mutating func writeFeatureFlags(
-        _ code: OpCode, _ body: JuteReader, on slot: UInt32, to reply: inout ByteBuffer
-    ) -> Bool {
-        guard Self.asksForFeatures(code, body) else { return false }
-        if !connections[slot].dialect.hasExtensions {
-            guard announcesExtensions else { return false }
-            connections[slot].dialect = .extended
-        }
-        var features = KeeperFeatures.requests
-        if connections[slot].dialect == .keeper { features.formUnion([.multiRead, .multiWatches]) }
-        var stat = Stat()
-        stat.dataLength = Int32(features.bytes.count)
-        reply.writeJute(features.bytes)
-        stat.write(to: &reply)
-        return true
-    }
-
-    private static func asksForFeatures(_ code: OpCode?, _ body: JuteReader) -> Bool {
-        var reader = body
-        guard code == .getData, let path = try? reader.readPresentRange() else { return false }
-        let wanted = KeeperFeatures.path.bytes
-        return reader.span(path).isEqual(to: wanted.raw)
-    }
-
-    // MARK: Members
 
     /// On a learner, reports to the leader which members are known to support the extensions. Call
     /// when the role has changed.
@@ -120,15 +84,16 @@ extension ServerCore {
         storeSupporters()
         let blockers = extensionBlockers
         if exchange(&extensionSupport.loggedBlockers, with: blockers) != blockers {
-            effects.notices.append(.extensionsBlocked(by: blockers))
+            context.effects.notices.append(.extensionsBlocked(by: blockers))
         }
     }
 
     private mutating func storeSupporters() {
-        if extensionSupport.updateStored() { effects.notices.append(.supportersChanged) }
+        if extensionSupport.updateStored() { context.effects.notices.append(.supportersChanged) }
     }
 
     private mutating func publishSupporters() {
+        updateAnnouncement()
         storeSupporters()
         for link in extensionSupport.audience {
             drive(.answer(.extensions(supporters: extensionSupport.supporters), link))

@@ -7,9 +7,7 @@ extension ServerCore {
     /// Applies committed transactions in order, and replies to their requesters.
     mutating func commit(upTo zxid: Zxid) {
         let round = peer.confirmedRound
-        while let next = inFlight.popFirst(if: {
-            $0.isDecided(committed: zxid, confirmedRound: round)
-        }) {
+        while let next = pipeline.popDecided(committed: zxid, confirmedRound: round) {
             let (decided, caller) = (next.zxid, next.caller)
             switch (consume next).work {
             case .transaction(let bytes, let requestedCodes):
@@ -17,7 +15,7 @@ extension ServerCore {
                     try apply(bytes.readableBytesSpan, requestedCodes, for: caller)
                 } catch {
                     // No later transaction may be applied without this one.
-                    effects.notices.append(.unreadableTransaction(decided, error))
+                    context.effects.notices.append(.unreadableTransaction(decided, error))
                     return
                 }
             case .sync(let path, _): completeSync(of: path, for: caller)
@@ -26,7 +24,8 @@ extension ServerCore {
                     of: session, isValid: isValid, for: caller.connection, over: link)
             }
         }
-        releaseHeld()
+        updateCeiling()
+        resumeThrottled()
     }
 
     private mutating func apply(
@@ -37,30 +36,15 @@ extension ServerCore {
         var reader = JuteReader(bytes)
         let header = try TxnHeader(from: &reader)
         var record = CommittedRecord(reader, requestedCodes)
-        let isObserved = observedChanges?.take() ?? false
-        events.areWanted = !watches.isEmpty || isObserved
-        var result = OperationResult.done
-        let digest: TxnDigest?
+        let isObserved = database.observedChanges?.take() ?? false
+        database.events.areWanted = !database.watches.isEmpty || isObserved
         if settings.audits { try audit(bytes) }
-        if header.type == .closeSession {
-            // A closeSession may have no record after its header, so use the general decoder.
-            let entry = try LogEntry(header, restFrom: &reader)
-            tree.apply(header, entry.txn, firing: &events)
-            digest = entry.digest
-        } else if header.type == .multi {
-            let parts = try TxnParts(from: &reader)
-            record.multi = (
-                parts, try tree.apply(header, parts, reader, &preparer.prepared, firing: &events)
-            )
-            digest = try LogEntry.readDigest(from: &reader)
-        } else {
-            result = try tree.apply(header, from: &reader, &preparer.prepared, firing: &events)
-            digest = try LogEntry.readDigest(from: &reader)
-        }
+        let (result, digest) = try pipeline.apply(
+            header, &record, to: &database.tree, firing: &database.events)
         if isInStep { measure(header, proposedAt: asked.arrivedAt) }
-        applied(header.zxid, digest)
-        if events.areWanted {
-            notifyOfEvents(header.zxid, isObserved: isObserved)
+        if !database.checkDigest(digest, at: header.zxid, &context) { drive(.digestMismatch) }
+        if database.events.areWanted {
+            database.notifyOfEvents(header.zxid, isObserved: isObserved, &connections, &context)
         }
         var caller = asked
         if forwarded.count > 0, let write = forwarded.claim(header) {
@@ -70,35 +54,16 @@ extension ServerCore {
         answer(caller, header, result, of: record)
     }
 
-    /// Called after a transaction is applied. Checks its digest against the tree's.
-    ///
-    /// Source: DataTree.compareDigest and logZxidDigest, ZooKeeper 3.9.5.
-    private mutating func applied(_ zxid: Zxid, _ digest: TxnDigest?) {
-        preparer.outstanding.forget(upTo: zxid)
-        if let digest, digest.treeDigest != tree.digest, zxid > foreignUntil {
-            statistics.digestMismatches += 1
-            if mismatchNotices.admits(at: now.monotonicMilliseconds) {
-                effects.notices.append(.digestMismatch(zxid))
-            }
-            drive(.digestMismatch)
-        }
-        guard zxid.rawValue % Self.digestInterval == 0 else { return }
-        if recentDigests.count >= Self.digestsKept { recentDigests.removeFirst() }
-        recentDigests.append((zxid, tree.digest))
-    }
-
     private mutating func measure(_ header: TxnHeader, proposedAt: Int64) {
-        statistics.quorum.propagation.add(ageOf: header, at: now)
+        context.statistics.quorum.propagation.add(ageOf: header, at: now)
         guard isMember else { return }
         if isLeading {
-            statistics.commits += 1
-            statistics.quorum.quorumAcknowledgement.add(now.monotonicMilliseconds - proposedAt)
+            context.statistics.commits += 1
+            context.statistics.quorum.quorumAcknowledgement.add(
+                now.monotonicMilliseconds - proposedAt)
         } else {
-            statistics.quorum.commitsReceived += 1
-            statistics.quorum.commit.add(ageOf: header, at: now)
+            context.statistics.quorum.commitsReceived += 1
+            context.statistics.quorum.commit.add(ageOf: header, at: now)
         }
     }
-
-    private static let digestInterval: Int64 = 128
-    private static let digestsKept = 1024
 }

@@ -35,7 +35,7 @@ extension ServerCore {
         {
             if code == .multi, write.usesExtensions { type = ForwardedRequest.extendedMultiType }
             requestedCodes = write.requestedCodes
-            removalBytes = expectedRemovalBytes(write)
+            removalBytes = tree.expectedRemovalBytes(write, settings)
         }
         let request = ForwardedRequest(
             session: connections[slot].session, cxid: header.xid, type: type, body: body,
@@ -57,7 +57,7 @@ extension ServerCore {
             refuse(request.cxid, .marshallingError, on: slot, reply: &reply)
             return
         }
-        throttle.wait(.inFlight(cost: request.body.byteCount), on: &connections[slot])
+        connections.wait(.inFlight(cost: request.body.byteCount), on: slot)
         let waiting = InFlight(
             zxid: .zero, work: .sync(path: sync.path),
             caller: InFlight.Caller(
@@ -80,7 +80,7 @@ extension ServerCore {
     private mutating func beginRevalidation(
         of session: SessionID, for requester: ForwardedRequests.Requester<ConnectionID>
     ) {
-        cutOff(session, .movedOn)
+        sessions.cutOff(session, .movedOn, &connections, &context)
         forwarded.owners[session] = requester
         forwarded.add(ForwardedRequests.Revalidation(session: session, requester: requester))
     }
@@ -94,9 +94,10 @@ extension ServerCore {
                 if case .revalidation(let session, _, _) = sync.work,
                     let id = sync.caller.connection
                 {
-                    revalidated(session, tree.sessions[session] != nil, for: id)
+                    sessions.revalidated(
+                        session, tree.sessions[session] != nil, for: id, &connections, &context)
                 }
-                releaseHeld()
+                resumeThrottled()
             case .observer(let link): drive(.answer(.sync, link))
             case nil: break
             }
@@ -106,9 +107,10 @@ extension ServerCore {
             switch requester {
             case .client(let id) where isValid && observesApache: confirmAfterSync(session, for: id)
             case .client(let id) where isValid: confirmSession(session, for: id)
-            case .client(let id): revalidated(session, false, for: id)
+            case .client(let id):
+                sessions.revalidated(session, false, for: id, &connections, &context)
             case .observer(let link) where isValid:
-                cutOff(session, .movedOn)
+                sessions.cutOff(session, .movedOn, &connections, &context)
                 confirmSession(session, over: link)
             case .observer(let link): drive(.answer(message, link))
             case nil: break
@@ -150,9 +152,9 @@ extension ServerCore {
             if hasMoved(request.session, from: link) {
                 // Disconnect the observer. Only the leader can reject a single request, and without
                 // a reply the observer would block.
-                effects.notices.append(
+                context.effects.notices.append(
                     .quorum(.disconnectedLearner(nil, link, .sessionMoved(request.session))))
-                effects.peers.append(.disconnectLearner(link))
+                context.effects.peers.append(.disconnectLearner(link))
                 return drive(.learnerLost(link))
             }
             if request.type == OpCode.sync.rawValue { forwarded.syncs.append(.observer(link)) }
@@ -172,19 +174,5 @@ extension ServerCore {
         case .observer(let owner): owner != link
         case nil: false
         }
-    }
-
-    /// Completes the handshake of a client that is waiting for revalidation.
-    mutating func revalidated(_ session: SessionID, _ isValid: Bool, for id: ConnectionID) {
-        guard connections.contains(id), connections[id.slot].phase == .establishing else { return }
-        var reply = ByteBuffer()
-        swap(&reply, &connections[id.slot].outbox)
-        if isValid {
-            resume(session, on: id.slot, reply: &reply)
-        } else {
-            refuseSession(on: id.slot, .unknownSession(session), reply: &reply)
-        }
-        swap(&reply, &connections[id.slot].outbox)
-        list(id.slot)
     }
 }

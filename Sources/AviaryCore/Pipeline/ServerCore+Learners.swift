@@ -40,27 +40,18 @@ extension ServerCore {
         switch message {
         case .request(let request):
             take(request, over: link)
-            learnerWindows.charge(request.body.byteCount, to: link, until: lastProposed)
+            learnerWindows.charge(request.body.byteCount, to: link, until: pipeline.lastProposed)
         case .revalidate(let session, let timeout):
-            statistics.quorum.revalidations += 1
-            // A local session cannot move to another server.
-            let isValid = sessions[session].map { !$0.isClosing && !$0.isLocal } ?? false
-            if isValid {
-                hand(session, to: link, timeout)
+            context.statistics.quorum.revalidations += 1
+            if sessions.move(
+                session, to: link, timeoutMilliseconds: timeout, &connections, &context)
+            {
                 confirmSession(session, over: link)
             } else if decideEnd(of: session, over: link) {
                 drive(.answer(.revalidated(session, isValid: false), link))
             }
         default: break
         }
-    }
-
-    /// Moves a session to a learner, and closes its connection here.
-    private mutating func hand(_ session: SessionID, to link: LinkID, _ timeoutMilliseconds: Int32)
-    {
-        cutOff(session, .movedOn)
-        sessions.attach(
-            session, to: .learner(link), timeoutMilliseconds: timeoutMilliseconds, at: now)
     }
 
     /// Processes a forwarded request. Every request except a sync becomes a transaction, even a
@@ -86,7 +77,7 @@ extension ServerCore {
             createSession(request, over: link, for: origin)
             return
         }
-        if let error = refusal(of: request.session, over: link) {
+        if let error = sessions.refusal(of: request.session, over: link, &context) {
             proposeError(error, code, for: origin)
             return
         }
@@ -100,23 +91,11 @@ extension ServerCore {
                 allowsExtensions: request.type != OpCode.multi.rawValue)
             submit(body, for: origin)
             if body.usesExtensions {
-                learnerWindows.charge(preparer.removalWork.byteCount, to: link, until: lastProposed)
+                learnerWindows.charge(
+                    pipeline.preparer.removalWork.byteCount, to: link, until: pipeline.lastProposed)
             }
         } catch {
             proposeError(.marshallingError, code, for: origin)
-        }
-    }
-
-    private mutating func refusal(of id: SessionID, over link: LinkID) -> ZooKeeperError? {
-        switch sessions.standing(of: id, to: .learner(link)) {
-        case .valid: return nil
-        case .moved: return .sessionMoved
-        case .closing: return .sessionExpired
-        case .unknown:
-            // The session may be local to the learner that forwarded the request.
-            let isOwn = id.rawValue >> 56 & 0xff == settings.server.rawValue & 0xff
-            return settings.localSessions && !isOwn && !closedSessions.contains(id)
-                ? nil : .sessionExpired
         }
     }
 
@@ -128,8 +107,7 @@ extension ServerCore {
             proposeError(.marshallingError, .createSession, for: origin)
             return
         }
-        let owner = SessionTracker.Owner.learner(link)
-        sessions.add(request.session, timeoutMilliseconds: timeout, owner: owner, at: now)
+        sessions.add(request.session, timeoutMilliseconds: timeout, of: link, at: now)
         propose(
             .createSession(timeoutMilliseconds: timeout), as: .createSession,
             session: request.session, xid: request.cxid, for: nil)

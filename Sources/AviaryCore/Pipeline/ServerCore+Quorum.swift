@@ -85,12 +85,14 @@ extension ServerCore {
         while !ordered.isEmpty {
             switch ordered.removeLast() {
             case .append(let proposal):
-                if !isLeading { awaitCommit(of: proposal) }
+                if !isLeading { pipeline.awaitCommit(of: proposal, isInStep: isInStep, &context) }
                 if log(proposal) { isSnapshotDue = true }
             case .commit(let zxid), .adopt(let zxid): commit(upTo: zxid)
-            case .startEpoch(let zxid): start(zxid)
+            case .startEpoch(let zxid):
+                pipeline.startEpoch(zxid)
+                database.tree.startEpoch(zxid)
             case .configured(let membership): configure(membership)
-            case .report(let report): effects.notices.append(.quorum(report))
+            case .report(let report): context.effects.notices.append(.quorum(report))
             case .changed(let role): changed(to: role)
             case .receivedFromLearner(.treeLimit(let bytes), let server, _):
                 noteTreeLimit(Int(bytes), of: server)
@@ -99,9 +101,11 @@ extension ServerCore {
             case .receivedFromLeader(let message):
                 receive(message)
             case .answerPing(let zxid, let link):
-                effects.peers.append(.sendToLeader(.ping(zxid, touched: takeTouched()), link))
+                context.effects.peers.append(
+                    .sendToLeader(.ping(zxid, touched: takeTouched()), link))
                 settleAudits()
-            case .lagging(let milliseconds): disconnectClients(outlastedBy: milliseconds)
+            case .lagging(let milliseconds):
+                sessions.disconnectClients(outlastedBy: milliseconds, &connections, &context)
             case let other: pass(on: other)
             }
         }
@@ -114,23 +118,23 @@ extension ServerCore {
     private mutating func pass(on effect: QuorumPeer.Effect) {
         switch effect {
         case .saveEpochs(let accepted, let current):
-            effects.disk.append(.saveEpochs(accepted: accepted, current: current))
-        case .quarantine: effects.disk.append(.quarantine)
-        case .finishRecovery: effects.disk.append(.finishRecovery)
-        case .noteEnsembleExists: effects.disk.append(.noteEnsembleExists)
-        case .saveSummary(let summary): effects.disk.append(.saveSummary(summary))
-        case .saveLeaderVoters(let list): effects.disk.append(.saveLeaderVoters(list))
-        case .noteCommitted(let zxid): effects.disk.append(.noteCommitted(zxid))
-        case .truncate(let zxid): effects.disk.append(.truncate(after: zxid))
-        case .installSnapshot: effects.disk.append(.installSnapshot(snapshotOfIncoming()))
+            context.effects.disk.append(.saveEpochs(accepted: accepted, current: current))
+        case .quarantine: context.effects.disk.append(.quarantine)
+        case .finishRecovery: context.effects.disk.append(.finishRecovery)
+        case .noteEnsembleExists: context.effects.disk.append(.noteEnsembleExists)
+        case .saveSummary(let summary): context.effects.disk.append(.saveSummary(summary))
+        case .saveLeaderVoters(let list): context.effects.disk.append(.saveLeaderVoters(list))
+        case .noteCommitted(let zxid): context.effects.disk.append(.noteCommitted(zxid))
+        case .truncate(let zxid): context.effects.disk.append(.truncate(after: zxid))
+        case .installSnapshot: context.effects.disk.append(.installSnapshot(snapshotOfIncoming()))
         case .vote(let notification, let server):
-            effects.peers.append(.vote(notification, to: server))
-        case .listen: effects.peers.append(.listen)
+            context.effects.peers.append(.vote(notification, to: server))
+        case .listen: context.effects.peers.append(.listen)
         case .sendToLearner(let message, let link):
-            if message.beginsDifference { statistics.quorum.differencesSent += 1 }
-            effects.peers.append(.sendToLearner(message, link))
+            if message.beginsDifference { context.statistics.quorum.differencesSent += 1 }
+            context.effects.peers.append(.sendToLearner(message, link))
         case .sendToLearners(let message, let links):
-            effects.peers.append(.sendToLearners(message, links))
+            context.effects.peers.append(.sendToLearners(message, links))
         case .sendSnapshot(let zxid, let link):
             // Starting an epoch advances the tree's zxid without changing its data, so the tree's
             // zxid may be later than `zxid`.
@@ -138,19 +142,20 @@ extension ServerCore {
             precondition(
                 last == zxid || (last > zxid && last.counter == 0),
                 "the tree is what was committed")
-            statistics.quorum.snapshotsSent += 1
-            effects.peers.append(.sendSnapshot(zxid, tree.snapshot, link))
+            context.statistics.quorum.snapshotsSent += 1
+            context.effects.peers.append(.sendSnapshot(zxid, tree.snapshot, link))
         case .readLog(let start, let end, let link):
-            effects.peers.append(.readLog(from: start, through: end, link))
-        case .awaitDrain(let link): effects.peers.append(.awaitDrain(link))
+            context.effects.peers.append(.readLog(from: start, through: end, link))
+        case .awaitDrain(let link): context.effects.peers.append(.awaitDrain(link))
         case .disconnectLearner(let link):
             learnerWindows.remove(link)
-            effects.peers.append(.disconnectLearner(link))
-        case .disconnectLearners: effects.peers.append(.disconnectLearners)
-        case .connect(let server, let link): effects.peers.append(.connect(to: server, link))
+            context.effects.peers.append(.disconnectLearner(link))
+        case .disconnectLearners: context.effects.peers.append(.disconnectLearners)
+        case .connect(let server, let link):
+            context.effects.peers.append(.connect(to: server, link))
         case .sendToLeader(let message, let link):
-            effects.peers.append(.sendToLeader(message, link))
-        case .disconnectLeader(let link): effects.peers.append(.disconnectLeader(link))
+            context.effects.peers.append(.sendToLeader(message, link))
+        case .disconnectLeader(let link): context.effects.peers.append(.disconnectLeader(link))
         case .answerPing, .append, .commit, .adopt, .configured, .startEpoch, .changed, .report,
             .receivedFromLearner, .receivedFromLeader, .lagging:
             preconditionFailure("the core carries this out itself")
@@ -168,92 +173,61 @@ extension ServerCore {
 
     /// - Returns: whether a snapshot is due.
     mutating func log(_ proposal: Proposal) -> Bool {
-        effects.disk.append(.append(proposal))
+        context.effects.disk.append(.append(proposal))
         return snapshotPolicy.isDue(
             afterAppending: proposal.bytes.readableBytes, operations: proposal.operationCount,
             nodes: tree.nodeCount)
     }
 
-    /// Queues a proposal until this leader, or a later one, commits it.
-    private mutating func awaitCommit(of proposal: Proposal) {
-        lastProposed = proposal.zxid
-        var reader = JuteReader(proposal.bytes.readableBytesSpan)
-        do throws(WireError) {
-            let header = try TxnHeader(from: &reader)
-            if isInStep {
-                statistics.quorum.proposalsReceived += 1
-                statistics.quorum.proposal.add(ageOf: header, at: now)
-            }
-            inFlight.append(
-                InFlight(
-                    zxid: proposal.zxid, work: .transaction(proposal.bytes, requestedCodes: nil),
-                    caller: InFlight.Caller(
-                        request: header.type, xid: header.cxid, connection: nil,
-                        arrivedAt: now.monotonicMilliseconds)))
-        } catch {
-            // Skipping the transaction would make this tree diverge from the other members'.
-            effects.notices.append(.unreadableTransaction(proposal.zxid, error))
-        }
-    }
-
     /// The membership has changed, or a change is proposed.
     private mutating func configure(_ membership: Membership) {
-        if membership.mayChange { effects.disk.append(.saveMembership(membership)) }
-        effects.peers.append(.configure(membership))
+        if membership.mayChange { context.effects.disk.append(.saveMembership(membership)) }
+        context.effects.peers.append(.configure(membership))
         updateTreeLimit()
+        updateAnnouncement()
         if configuration == membership.committed.text { return }
         configuration = membership.committed.text
         describeEnsemble()
-    }
-
-    /// Starts an epoch at `zxid`; all members agree on the history before that zxid. A learner that
-    /// rejoins the same leader may already have later transactions, so `lastProposed` must not move
-    /// back.
-    private mutating func start(_ zxid: Zxid) {
-        lastProposed = max(lastProposed, zxid)
-        tree.startEpoch(zxid)
     }
 
     mutating func changed(to role: QuorumPeer.Role) {
         if isReadOnly { abandonClients() }
         if isMember && role != .looking {
             let time = now.monotonicMilliseconds - roleSince
-            statistics.quorum.unavailable.add(time)
-            if role == .leading { statistics.quorum.unavailableLeader.add(time) }
+            context.statistics.quorum.unavailable.add(time)
+            if role == .leading { context.statistics.quorum.unavailableLeader.add(time) }
         }
         isInStep = role != .looking
         roleSince = now.monotonicMilliseconds
         isReadOnly = false
         readOnlyFrom = nil
-        sessions.removeAll()
+        sessions.restart(
+            with: tree.sessions, overlap: role == .leading ? peer.overlap : nil, at: now)
         forwarded = ForwardedRequests()
         learnerWindows.removeAll()
-        tenants.forgetProposals(upTo: Zxid(.max))
-        tree.countEphemerals(for: role == .looking ? SubtreeTenants() : tenants.subtrees)
-        preparer.begin(with: tree)
-        for id in tree.sessions.keys.sorted() { sessions.reserve(id) }
+        connections.tenants.forgetProposals(upTo: Zxid(.max))
+        database.tree.countEphemerals(
+            for: role == .looking ? SubtreeTenants() : connections.tenants.subtrees)
+        pipeline.beginRole(with: database.tree)
         switch role {
         case .looking:
             abandonClients()
             awaitReadOnly()
         case .leading:
-            let overlap = peer.overlap
-            for (id, timeout) in tree.sessions.sorted(by: { $0.key < $1.key }) {
-                sessions.inherit(id, timeoutMilliseconds: timeout, overlap: overlap, at: now)
-            }
             reaper = ContainerReaper(settings: settings, at: now)
-            effects.notices += tree.sequenceWarnings
+            context.effects.notices += tree.sequenceWarnings
         case .following, .observing: break
         }
         if let leaderID {
             audits.beginServing(
-                under: leaderID, isLeading: role == .leading, epoch: lastProposed.epoch,
-                into: &effects)
+                under: leaderID, isLeading: role == .leading, epoch: pipeline.lastProposed.epoch,
+                into: &context.effects)
             settleAudits()
         }
         exchangeTreeLimits()
         reportExtensions()
-        if isMember { effects.notices.append(.roleChanged(role)) }
+        updateAnnouncement()
+        if isMember { context.effects.notices.append(.roleChanged(role)) }
     }
 
     /// Source: QuorumPeer.run, case LOOKING, ZooKeeper 3.9.5.
@@ -269,33 +243,14 @@ extension ServerCore {
         let isTrusted = [.complete, .torn, .recovering(hadData: false)].contains(peer.condition)
         guard peer.role == .looking, isTrusted else { return }
         isReadOnly = true
-        effects.notices.append(.readOnlyBegun)
-    }
-
-    /// Disconnects the clients whose sessions the leader may expire, because this learner's
-    /// activity reports have not reached the leader for `lag` milliseconds. The threshold is two
-    /// thirds of the session timeout, since a client may already have been idle for the other
-    /// third.
-    private mutating func disconnectClients(outlastedBy lag: Int64) {
-        for slot in connections.slotsInUse where connections[slot].session != .none {
-            guard Int64(connections[slot].timeoutMilliseconds) * 2 / 3 <= lag,
-                sessions[connections[slot].session]?.isLocal != true
-            else { continue }
-            close(slot, .leaderLagging(milliseconds: lag))
-        }
+        context.effects.notices.append(.readOnlyBegun)
     }
 
     /// Closes all connections. Their pending writes may or may not commit; clients learn the
     /// outcome after reconnecting.
     private mutating func abandonClients() {
-        inFlight.removeAll {
-            switch $0.work {
-            case .transaction: false
-            case .sync, .revalidation: true
-            }
-        }
-        inFlight.updateAll { $0.caller.connection = nil }
-        for slot in connections.slotsInUse { close(slot, .roleChanged) }
+        pipeline.abandonCallers()
+        for slot in connections.slotsInUse { connections.close(slot, .roleChanged, &context) }
     }
 
     // MARK: Replacing the tree
@@ -308,7 +263,7 @@ extension ServerCore {
         enter(&output, at: now)
         defer { leave(&output) }
         // An Apache leader's snapshot is fuzzy: it may contain transactions that are sent after it.
-        foreignUntil = tree.snapshot.newestVisibleZxid
+        database.foreignUntil = tree.snapshot.newestVisibleZxid
         incomingTree = consume tree
         drive(.snapshotReceived(zxid, link))
     }
@@ -346,13 +301,12 @@ extension ServerCore {
     }
 
     private mutating func replace(_ tree: consuming DataTree) {
-        inFlight.removeAll()
         audits.treeReplaced()
         var tree = consume tree
-        swap(&tree.writes, &self.tree.writes)
-        self.tree = tree
-        lastProposed = self.tree.lastProcessedZxid
-        preparer.begin(with: self.tree)
+        swap(&tree.writes, &database.tree.writes)
+        database.tree = tree
+        pipeline.reset(to: database.tree)
+        updateCeiling()
         describeEnsemble()
     }
 
@@ -361,7 +315,7 @@ extension ServerCore {
     /// Source: QuorumPeer.setQuorumVerifier and DataTree.addConfigNode, ZooKeeper 3.9.5.
     mutating func describeEnsemble() {
         guard let configuration else { return }
-        tree.setConfiguration(configuration.bytes, at: now.wallMilliseconds)
+        database.tree.setConfiguration(configuration.bytes, at: now.wallMilliseconds)
     }
 }
 

@@ -4,7 +4,9 @@ import Zab
 /// Replaces the tree of a running standalone server, at an operator's request.
 extension ServerCore {
     /// The latest epoch that a client may have seen.
-    package var latestEpoch: Int64 { Int64(max(lastProposed, tree.lastProcessedZxid).epoch) }
+    package var latestEpoch: Int64 {
+        Int64(max(pipeline.lastProposed, tree.lastProcessedZxid).epoch)
+    }
 
     /// Closes all connections, and resumes serving from the new tree once it is on disk.
     ///
@@ -16,11 +18,13 @@ extension ServerCore {
     ) -> Bool {
         enter(&output, at: now)
         defer { leave(&output) }
-        guard !isMember, isLeading, tree.lastProcessedZxid > lastProposed else { return false }
+        guard !isMember, isLeading, tree.lastProcessedZxid > pipeline.lastProposed else {
+            return false
+        }
         peer = QuorumPeer(alone: settings.server, lastZxid: tree.lastProcessedZxid)
         changed(to: .looking)
         incomingTree = consume tree
-        effects.disk.append(.installSnapshot(snapshotOfIncoming()))
+        context.effects.disk.append(.installSnapshot(snapshotOfIncoming()))
         return true
     }
 }

@@ -16,9 +16,10 @@ extension ServerCore {
         let session = connections[slot].session
         let connection = connections[slot].id
         let reader = reader
-        if throttle.isTooLarge(reader.remaining) {
-            statistics.largeRequestsRejected += 1
-            close(slot, .largeRequests(limit: settings.largeRequestMaximumBytes))
+        if connections.throttle.isTooLarge(reader.remaining) {
+            context.statistics.largeRequestsRejected += 1
+            connections.close(
+                slot, .largeRequests(limit: settings.largeRequestMaximumBytes), &context)
             return
         }
         if makesLocalSessions && sessions[session]?.isLocal == true {
@@ -50,7 +51,7 @@ extension ServerCore {
         do throws(WireError) {
             let body = try WriteBody(
                 code, reader, allowsExtensions: connections[slot].dialect.hasExtensions)
-            let removalBytes = body.usesExtensions ? expectedRemovalBytes(body) : 0
+            let removalBytes = body.usesExtensions ? tree.expectedRemovalBytes(body, settings) : 0
             awaitTransaction(header.xid, code, reader, removalBytes: removalBytes, on: slot)
             submit(body, for: origin)
         } catch {
@@ -69,65 +70,35 @@ extension ServerCore {
     mutating func awaitTransaction(
         _ xid: Int32, _ code: OpCode, _ body: JuteReader, removalBytes: Int = 0, on slot: UInt32
     ) {
-        throttle.wait(.inFlight(cost: body.remaining + removalBytes), on: &connections[slot])
+        connections.wait(.inFlight(cost: body.remaining + removalBytes), on: slot)
         if settings.audits { audits.note(xid, code, body, on: connections[slot], knownDigests) }
     }
 
     mutating func submit(_ body: borrowing WriteBody, for origin: Origin) {
         let code = body.code
-        let requester = Requester(
-            session: origin.session, identities: origin.identities, zxid: lastProposed.next,
-            time: now.wallMilliseconds)
-        let header = TxnHeader(
-            session: requester.session, cxid: origin.xid, zxid: requester.zxid,
-            time: requester.time,
-            type: body.usesExtensions ? .multi : code)
-        if body.usesExtensions { preparer.removalWork = RemovalWork() }
-        var entry = entries.draft(header, bodyByteCount: body.reader.remaining)
         do throws(ZooKeeperError) {
-            var change =
-                tenants.isEmpty
-                ? nil : try tenants.checkEphemeralLimit(body, for: requester, preparer, &tree)
-            var reader = body.reader
-            if code == .multi {
-                if !preparer.prepareMulti(body, for: requester, in: tree, into: &entry) {
-                    change = nil
-                }
-            } else if code == .reconfig {
-                let request = try decode(ReconfigRequest.self, from: &reader)
-                try preparer.prepareReconfiguration(
-                    request, for: requester, isMember: isMember, peer, in: tree, into: &entry)
-            } else {
-                try preparer.prepare(code, &reader, for: requester, in: tree, into: &entry)
-            }
-            if let change { tenants.noteProposed(change, at: requester.zxid) }
-            var bytes = entry.finish(TxnDigest(treeDigest: preparer.outstanding.digest))
+            var bytes = try pipeline.prepare(
+                body, for: origin, isMember: isMember, peer, in: &database.tree,
+                &connections.tenants, &context)
             if settings.audits, isMember {
                 audits.tag(
                     &bytes, of: body, from: origin, knownDigests, applied: tree.lastProcessedZxid)
             }
-            entries.keep(bytes)
+            pipeline.recycle(bytes)
             propose(bytes, as: code, body.requestedCodes, xid: origin.xid, for: origin.connection)
         } catch {
             proposeError(error, code, for: origin)
         }
-        if body.usesExtensions { turnWork += Self.workPerRemovalStep * preparer.removalWork.steps }
-        if !preparer.notices.isEmpty || !preparer.overQuota.isEmpty
-            || preparer.refusedGrowthCount > 0
-        {
-            takeNotices()
-        }
     }
 
-    private static let workPerRemovalStep = 4
-
-    private mutating func takeNotices() {
-        effects.notices += preparer.notices
-        preparer.notices.removeAll()
-        statistics.growthRefused += exchange(&preparer.refusedGrowthCount, with: 0)
-        while let name = preparer.overQuota.popLast() {
-            guard name.bytes.count <= NamespaceTraffic.maximumNameBytes else { continue }
-            statistics.quotaExceeded[name, default: 0] += 1
+    /// Scans for reapable nodes, and proposes the next batch of deletes.
+    mutating func reap() {
+        for path in reaper.scan(database.tree, settings, at: now) {
+            guard let txn = pipeline.prepareReaping(of: path, in: database.tree, at: now) else {
+                continue
+            }
+            propose(txn, as: .deleteContainer, session: .none, xid: 0, for: nil)
+            reaper.barrier = pipeline.lastProposed
         }
     }
 
@@ -137,17 +108,9 @@ extension ServerCore {
     mutating func propose(
         _ txn: Txn, as code: OpCode, session: SessionID, xid: Int32, for connection: ConnectionID?
     ) {
-        var type = code
-        var digest: TxnDigest? = TxnDigest(treeDigest: preparer.outstanding.digest)
-        if case .error = txn {
-            type = .error
-            digest = nil
-        }
-        let header = TxnHeader(
-            session: session, cxid: xid, zxid: lastProposed.next, time: now.wallMilliseconds,
-            type: type)
-        var bytes = LogEntry(header: header, txn: txn, digest: digest).encoded
-        if settings.audits, isMember, digest != nil {
+        let entry = pipeline.entry(for: txn, as: code, session: session, xid: xid, at: now)
+        var bytes = entry.encoded
+        if settings.audits, isMember, entry.digest != nil {
             audits.tag(AuditAuthor(), from: nil, applied: tree.lastProcessedZxid)?.write(to: &bytes)
         }
         propose(bytes, as: code, xid: xid, for: connection)
@@ -158,37 +121,26 @@ extension ServerCore {
         _ entry: ByteBuffer, as code: OpCode, _ requestedCodes: [Int: OpCode]? = nil, xid: Int32,
         for connection: ConnectionID?
     ) {
-        let zxid = lastProposed.next
-        lastProposed = zxid
-        inFlight.append(
-            InFlight(
-                zxid: zxid, work: .transaction(entry, requestedCodes: requestedCodes),
-                caller: InFlight.Caller(
-                    request: code, xid: xid, connection: connection,
-                    arrivedAt: now.monotonicMilliseconds)))
+        let caller = InFlight.Caller(
+            request: code, xid: xid, connection: connection, arrivedAt: now.monotonicMilliseconds)
+        let zxid = pipeline.append(entry, requestedCodes, for: caller)
         // Apache counts proposals in Leader.propose (ZooKeeper 3.9.5), which a standalone server
         // never runs.
-        if isMember { statistics.proposals += 1 }
-        statistics.proposalSizes.add(entry.readableBytes)
+        if isMember { context.statistics.proposals += 1 }
+        context.statistics.proposalSizes.add(entry.readableBytes)
         let proposal = Proposal(zxid: zxid, bytes: entry)
         guard code != .reconfig,
             let links = peer.broadcast(
                 proposal, at: Instant(milliseconds: now.monotonicMilliseconds))
         else {
             drive(.propose(proposal))
-            if !isLeading { forgetUnproposed(zxid) }
+            if !isLeading { pipeline.forgetUnproposed(zxid) }
             return
         }
-        if !links.isEmpty { effects.peers.append(.sendToLearners(.proposal(zxid, entry), links)) }
+        if !links.isEmpty {
+            context.effects.peers.append(.sendToLearners(.proposal(zxid, entry), links))
+        }
         if log(proposal) { orderSnapshot(rollingLog: true) }
-    }
-
-    /// Discards an entry that was not proposed because the leader ran out of zxids and stepped
-    /// down. Otherwise the entry would be applied along with a later leader's first transaction.
-    private mutating func forgetUnproposed(_ zxid: Zxid) {
-        precondition(inFlight.last?.zxid == zxid, "a leader stays if it has proposed")
-        inFlight.removeLast()
-        lastProposed = Zxid(zxid.rawValue - 1)
     }
 
     mutating func proposeError(_ error: ZooKeeperError, _ code: OpCode, for origin: Origin) {
@@ -201,10 +153,11 @@ extension ServerCore {
     mutating func refuse(
         _ xid: Int32, _ error: ZooKeeperError, on slot: UInt32, reply: inout ByteBuffer
     ) {
-        if connections[slot].waiting.isEmpty {
-            writeReply(xid, tree.lastProcessedZxid, error: error, to: &reply, slot)
+        if connections[slot].flow.waiting.isEmpty {
+            connections[slot].writeReply(
+                xid, tree.lastProcessedZxid, error: error, to: &reply, &context)
         } else {
-            throttle.wait(.refusal(xid: xid, error), on: &connections[slot])
+            connections.wait(.refusal(xid: xid, error), on: slot)
         }
     }
 
@@ -219,20 +172,18 @@ extension ServerCore {
             return refuse(header.xid, .marshallingError, on: slot, reply: &reply)
         }
         let round = peer.nextSyncRound
-        if round == 0 && inFlight.isEmpty && connections[slot].waiting.isEmpty {
-            writeReply(
-                header.xid, tree.lastProcessedZxid, to: &reply, slot,
+        if round == 0 && pipeline.isEmpty && connections[slot].flow.waiting.isEmpty {
+            connections[slot].writeReply(
+                header.xid, tree.lastProcessedZxid, to: &reply, &context,
                 byteCount: JuteFields.byteCount(of: request.path?.bytes)
             ) { $0.write(request.path?.bytes) }
             return
         }
-        throttle.wait(.inFlight(cost: request.path?.bytes.count ?? 0), on: &connections[slot])
-        inFlight.append(
-            InFlight(
-                zxid: lastProposed, work: .sync(path: request.path, round: round),
-                caller: InFlight.Caller(
-                    request: .sync, xid: header.xid, connection: connections[slot].id,
-                    arrivedAt: now.monotonicMilliseconds)))
+        connections.wait(.inFlight(cost: request.path?.bytes.count ?? 0), on: slot)
+        let caller = InFlight.Caller(
+            request: .sync, xid: header.xid, connection: connections[slot].id,
+            arrivedAt: now.monotonicMilliseconds)
+        pipeline.appendBarrier(.sync(path: request.path, round: round), for: caller)
         if round > 0 { drive(.confirmLeadership) }
     }
 }

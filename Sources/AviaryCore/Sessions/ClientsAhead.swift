@@ -26,16 +26,3 @@ struct ClientsAhead: Sendable {
         return false
     }
 }
-
-extension ServerCore {
-    /// The reason for refusing a client that has seen a later zxid than this server. If that
-    /// transaction is lost, the client is refused forever unless an operator intervenes.
-    mutating func clientAhead(_ seen: Zxid) -> ConnectionEnd {
-        let last = tree.lastProcessedZxid
-        let time = now.monotonicMilliseconds
-        let isLost =
-            !isReadOnly
-            && clientsAhead.isSuspicious(seen, last: last, isLearner: isLearner, at: time)
-        return .clientAhead(seen: seen, last: last, isLost: isLost)
-    }
-}

@@ -22,7 +22,7 @@ struct ContainerReaper: Sendable {
     private var renewAt = Int64.min
     /// The zxid of the last proposed delete. Each slice waits until the previous one is committed;
     /// otherwise a single commit could apply all slices at once.
-    fileprivate var barrier = Zxid.zero
+    var barrier = Zxid.zero
 
     init(settings: ServerSettings, at now: Now) {
         intervalMilliseconds = settings.containerCheckIntervalMilliseconds
@@ -77,22 +77,5 @@ extension NodeState {
         }
         guard settings.extendedTypes, let ttl = stat.owner.ttlMilliseconds else { return false }
         return time - stat.mtime > ttl
-    }
-}
-
-extension ServerCore {
-    /// Scans for reapable nodes, and proposes the next batch of deletes.
-    mutating func reap() {
-        let time = now.wallMilliseconds
-        for path in reaper.scan(tree, settings, at: now) {
-            guard let node = preparer.state(of: path.bytes.raw, in: tree),
-                node.isReapable(at: time, settings),
-                let parentLength = path.parentLength
-            else { continue }
-            preparer.recordDelete(
-                of: path.bytes.raw, parentLength, node, zxid: lastProposed.next, in: tree)
-            propose(.delete(path), as: .deleteContainer, session: .none, xid: 0, for: nil)
-            reaper.barrier = lastProposed
-        }
     }
 }

@@ -8,13 +8,6 @@ import NIOCore
 extension ServerCore {
     var makesLocalSessions: Bool { settings.localSessions || isReadOnly }
 
-    mutating func createLocalSession(_ id: SessionID, on slot: UInt32, reply: inout ByteBuffer) {
-        sessions.add(
-            id, timeoutMilliseconds: connections[slot].timeoutMilliseconds,
-            owner: .connection(connections[slot].id), isLocal: true, at: now)
-        sessionCreated(on: slot, reply: &reply)
-    }
-
     /// Handles a write from a local session.
     ///
     /// - Returns: true if the write must still be proposed; false if it was handled here.
@@ -27,7 +20,7 @@ extension ServerCore {
         case .close:
             // The session ends in request order, after the replies to earlier requests.
             connections[slot].phase = .ending
-            if connections[slot].waiting.isEmpty {
+            if connections[slot].flow.waiting.isEmpty {
                 localSessionClosed(header.xid, on: slot, reply: &reply)
             } else {
                 park(reader.span(0..<reader.position + reader.remaining), code, on: slot)
@@ -46,7 +39,7 @@ extension ServerCore {
     }
 
     mutating func localSessionClosed(_ xid: Int32, on slot: UInt32, reply: inout ByteBuffer) {
-        writeReply(xid, tree.lastProcessedZxid, to: &reply, slot)
+        connections[slot].writeReply(xid, tree.lastProcessedZxid, to: &reply, &context)
         sessionEnded(connections[slot].session)
     }
 }

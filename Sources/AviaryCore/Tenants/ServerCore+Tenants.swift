@@ -4,7 +4,7 @@ import NIOCore
 /// Carries out the decisions of the `TenantTable`.
 extension ServerCore {
     package var tenantUsage: [(tenant: Tenant, usage: TenantUsage)] {
-        tenants.usage(
+        connections.tenants.usage(
             watches: watches.tenantCounts, ephemerals: tree.tenantEphemerals.counts, as: role)
     }
 
@@ -13,7 +13,8 @@ extension ServerCore {
     mutating func isDelayedByRate(_ frame: RawSpan, on slot: UInt32, reply: inout ByteBuffer)
         -> Bool
     {
-        let pace = tenants.pace(frame, on: &connections[slot], preparer.access, at: now)
+        let pace = connections.tenants.pace(
+            frame, on: &connections.slots[Int(slot)], database.access, at: now)
         if case .delay(let answersPing) = pace {
             sessions.touch(connections[slot].session, at: now)
             if answersPing {
@@ -21,11 +22,5 @@ extension ServerCore {
             }
         }
         return pace != .proceed
-    }
-
-    mutating func resumeDelayed() {
-        while let id = tenants.popDelayed(at: now) {
-            if connections.contains(id) { list(id.slot) }
-        }
     }
 }

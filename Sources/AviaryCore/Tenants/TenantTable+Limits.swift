@@ -124,7 +124,7 @@ extension TenantTable {
     mutating func charge(requestBytes bytes: Int, on connection: inout Connection, at now: Now) {
         let payers = connection.membership.payers
         charge(bytes, to: payers, at: now)
-        let writes = connection.waiting.count - connection.parkedCount
+        let writes = connection.flow.waiting.count - connection.flow.parkedCount
         if writes > connection.membership.writePayers.count {
             connection.membership.writePayers.append(payers)
         }

@@ -33,6 +33,6 @@ package struct Reader: Sendable {
 
 extension ServerCore {
     package func reader(with identities: [Identity]) -> Reader {
-        Reader(access: preparer.access, identities: identities)
+        Reader(access: database.access, identities: identities)
     }
 }

@@ -9,20 +9,21 @@ extension ServerCore {
     package func identities(
         scheme: ByteString, auth: [UInt8]?, from remote: RemoteAddress, own: [Identity]
     ) -> [Identity]? {
-        authentication.identities(scheme: scheme, auth: auth, remote: remote, own: own)
+        authenticator.authentication.identities(
+            scheme: scheme, auth: auth, remote: remote, own: own)
     }
 
     package func identities(ofCertificate name: ByteString) -> [Identity] {
-        authentication.x509.identities(of: name)
+        authenticator.authentication.x509.identities(of: name)
     }
 
-    package var sasl: SASLPolicy { authentication.sasl }
+    package var sasl: SASLPolicy { authenticator.authentication.sasl }
 
     /// Whether the identities include the superuser, or the ACL of `/` names them with all
     /// permissions. The default `world:anyone` entry makes nobody an administrator.
     package func isAdministrator(_ identities: [Identity]) -> Bool {
         identities.contains(.superUser)
-            || preparer.access.granted(tree.acl(of: .root), toNamed: identities)
+            || database.access.granted(tree.acl(of: .root), toNamed: identities)
                 .isSuperset(of: .all)
     }
 
@@ -36,7 +37,7 @@ extension ServerCore {
     package mutating func identify(_ id: ConnectionID, as identities: [Identity]) {
         guard connections.contains(id) else { return }
         connections[id.slot].isVisitor = true
-        add(identities, to: id.slot)
+        connections[id.slot].add(identities, settings)
     }
 }
 

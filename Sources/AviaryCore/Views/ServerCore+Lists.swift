@@ -13,7 +13,8 @@ extension ServerCore {
 
     package var sessionsSnapshot: SessionsSnapshot {
         SessionsSnapshot(
-            tracker: sessions, timeouts: isLearner ? tree.sessions : nil, owned: tree.ephemerals,
+            tracker: sessions.tracker, timeouts: isLearner ? tree.sessions : nil,
+            owned: tree.ephemerals,
             nodes: tree.nodes)
     }
 

@@ -1,4 +1,5 @@
 package import AviaryWire
+import DequeModule
 package import Zab
 
 /// Status for administrators, copied out so that it can be formatted without the lock.
@@ -19,7 +20,7 @@ extension ServerCore {
         connections.all.map {
             ConnectionView(
                 remote: $0.remote, session: $0.session,
-                timeoutMilliseconds: $0.timeoutMilliseconds, queued: $0.waiting.count,
+                timeoutMilliseconds: $0.timeoutMilliseconds, queued: $0.flow.waiting.count,
                 isEncrypted: $0.isEncrypted, identities: $0.identities,
                 statistics: $0.statistics)
         }
@@ -37,11 +38,20 @@ extension ServerCore {
 
     package var snapshotDue: SnapshotDue { snapshotPolicy.due(nodes: tree.nodeCount) }
 
+    package var statistics: Statistics { _read { yield context.statistics } }
+    package var watches: WatchTable { database.watches }
+    package var digests: [(zxid: Zxid, digest: UInt64)] { Array(database.recentDigests) }
+
+    package var observedChanges: ObservedChanges? {
+        get { database.observedChanges }
+        set { database.observedChanges = newValue }
+    }
+
     package var connectionCount: Int { connections.count }
 
-    package var connectionDropProbability: Double { connectionThrottle.dropProbability }
+    package var connectionDropProbability: Double { sessions.throttle.dropProbability }
 
-    package var sessionCount: Int { sessions.count }
+    package var sessionCount: Int { sessions.tracker.count }
 
     package func hasSession(_ id: SessionID) -> Bool { sessions[id] != nil }
 
@@ -53,8 +63,8 @@ extension ServerCore {
     /// Source: NIOServerCnxn.checkFourLetterWord, ZooKeeper 3.9.5.
     package mutating func countWord(on id: ConnectionID) {
         guard connections.contains(id) else { return }
-        statistics.packetsReceived += 1
-        statistics.bytesReceived += 4
+        context.statistics.packetsReceived += 1
+        context.statistics.bytesReceived += 4
         connections[id.slot].statistics.received += 1
     }
 
@@ -63,11 +73,11 @@ extension ServerCore {
     package var acknowledgementTimes: AcknowledgementTimes? { peer.acknowledgementTimes }
 
     /// Sessions that only this server knows.
-    package var localSessionCount: Int { sessions.localCount }
+    package var localSessionCount: Int { sessions.tracker.localCount }
 
     package mutating func resetStatistics() {
-        statistics = Statistics()
-        tree.writes = NamespaceTraffic()
+        context.statistics = Statistics()
+        database.tree.writes = NamespaceTraffic()
         peer.resetStatistics()
     }
 

@@ -27,18 +27,24 @@ struct AbandonedWatches: Sendable {
     var isEmpty: Bool { connections.isEmpty }
 }
 
-extension ServerCore {
-    mutating func removeWatches(_ numbers: [UInt32], ofDeparted slot: UInt32) {
-        if abandonedWatches.admits(numbers.count, at: now.monotonicMilliseconds) {
+extension Database {
+    mutating func removeWatches(
+        _ numbers: [UInt32], ofDeparted slot: UInt32, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    ) {
+        if abandonedWatches.admits(numbers.count, at: context.now.monotonicMilliseconds) {
             watches.removeAll(of: slot, numbers: numbers[...])
             return connections.vacate(slot)
         }
         abandonedWatches.connections.append((slot: slot, numbers: numbers))
-        abandonedWatches.deadline = min(abandonedWatches.deadline, now.monotonicMilliseconds + 1)
+        abandonedWatches.deadline = min(
+            abandonedWatches.deadline, context.now.monotonicMilliseconds + 1)
     }
 
-    mutating func sweepAbandonedWatches() {
-        guard abandonedWatches.deadline <= now.monotonicMilliseconds else { return }
+    mutating func sweepAbandonedWatches(
+        _ connections: inout ConnectionTable, _ context: inout StepContext
+    ) {
+        guard abandonedWatches.deadline <= context.now.monotonicMilliseconds else { return }
         var budget = AbandonedWatches.sliceSize
         while budget > 0, var last = abandonedWatches.connections.popLast() {
             let count = min(last.numbers.count, budget)
@@ -53,11 +59,7 @@ extension ServerCore {
         }
         // `now` was read before this slice, which takes about a millisecond, so a delay of 2 ms
         // leaves at least a millisecond for serving clients.
-        abandonedWatches.deadline = abandonedWatches.isEmpty ? .max : now.monotonicMilliseconds + 2
-    }
-
-    /// The sessions of watchers, excluding closed connections.
-    func sessions(ofWatchers slots: [UInt32]) -> [SessionID] {
-        slots.filter { connections[$0].exists }.map { connections[$0].session }
+        abandonedWatches.deadline =
+            abandonedWatches.isEmpty ? .max : context.now.monotonicMilliseconds + 2
     }
 }

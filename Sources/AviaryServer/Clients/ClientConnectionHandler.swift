@@ -62,7 +62,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private var hasHeldRead = false
     private var needsFlush = false
     /// The core's latest instruction for this socket.
-    private var next = ServerCore.Outbox.Next.read
+    private var next = Outbox.Next.read
     /// The event loop's scheduler; set once the connection is registered with the core.
     var scheduler: TurnScheduler?
     private var account = TurnScheduler.newAccount
@@ -243,7 +243,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     var isWritable: Bool { !isClosing && context?.channel.isWritable == true }
 
     /// Sends an outbox that any thread may have filled. Call on the event loop.
-    func send(_ outbox: ServerCore.Outbox) {
+    func send(_ outbox: Outbox) {
         take(outbox)
         guard let context else { return }
         if next == .takeMore, isWritable { enqueue() }
@@ -266,7 +266,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         }
     }
 
-    private func take(_ outbox: ServerCore.Outbox) {
+    private func take(_ outbox: Outbox) {
         next = outbox.next == .read && hasUnseenInput ? .takeMore : outbox.next
         readsAhead = outbox.readsAhead
         guard next == .close else { return write(outbox.bytes) }

@@ -102,7 +102,7 @@ package final class InProcessClient {
     }
 
     /// Collects the replies in the outbox, and acts on the outbox's `next` instruction.
-    func take(_ outbox: ServerCore.Outbox) {
+    func take(_ outbox: Outbox) {
         replies.writeImmutableBuffer(outbox.bytes)
         switch outbox.next {
         case .close: end()

@@ -19,7 +19,7 @@ final class LoopClients {
         handlers[id]?.isWritable ?? (innerClients[id] != nil)
     }
 
-    func send(_ outbox: ServerCore.Outbox, to id: ConnectionID) {
+    func send(_ outbox: Outbox, to id: ConnectionID) {
         if let handler = handlers[id] {
             handler.send(outbox)
         } else {

@@ -46,7 +46,7 @@ extension Simulator {
         take(server.core.takeOutbox(of: id, at: members[server.member].now(at: now)), wire, server)
     }
 
-    private func take(_ outbox: ServerCore.Outbox, _ wire: Wire, _ server: LiveServer) {
+    private func take(_ outbox: Outbox, _ wire: Wire, _ server: LiveServer) {
         send(outbox.bytes, from: .acceptor, on: wire)
         switch outbox.next {
         case .read, .wait: break

@@ -11,7 +11,7 @@ final class FuzzClient {
     private var pending = ByteBuffer()
     /// The start of a reply whose rest is in the next outbox.
     private var unread = ByteBuffer()
-    private var next = ServerCore.Outbox.Next.read
+    private var next = Outbox.Next.read
     private(set) var isClosed = false
     /// As the connect response has it.
     private(set) var session = SessionID.none
@@ -74,7 +74,7 @@ final class FuzzClient {
     }
 
     /// What the core has for this client.
-    func take(_ outbox: ServerCore.Outbox, pumps: Bool = true) {
+    func take(_ outbox: Outbox, pumps: Bool = true) {
         if isClosed { return }
         next = outbox.next
         read(outbox.bytes)

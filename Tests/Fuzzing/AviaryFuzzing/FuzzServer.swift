@@ -172,7 +172,7 @@ final class FuzzServer {
         return client
     }
 
-    func receive(_ input: inout ByteBuffer, on id: ConnectionID) -> ServerCore.Outbox {
+    func receive(_ input: inout ByteBuffer, on id: ConnectionID) -> Outbox {
         core.receive(&input, on: id, at: now, into: &effects)
         let outbox = core.takeOutbox(of: id, at: now)
         takeDisk()

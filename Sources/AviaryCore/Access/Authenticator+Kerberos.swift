@@ -1,7 +1,7 @@
 import AviaryWire
 import NIOCore
 
-extension ServerCore {
+extension Authenticator {
     /// The first byte of a GSS-API initial token (RFC 2743, section 3.1). DIGEST-MD5 begins with an
     /// empty token, so one port can serve both.
     private static let initialTokenTag: UInt8 = 0x60
@@ -9,7 +9,10 @@ extension ServerCore {
     /// Suspends the connection and asks the driver to check a token.
     ///
     /// - Returns: false if the token is not for Kerberos.
-    mutating func deferToKerberos(_ token: [UInt8], xid: Int32, on slot: UInt32) -> Bool {
+    mutating func deferToKerberos(
+        _ token: [UInt8], xid: Int32, on slot: UInt32, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    ) -> Bool {
         let exchange: any KerberosExchange
         if case .idle(let begun) = connections[slot].kerberos {
             exchange = begun
@@ -20,49 +23,37 @@ extension ServerCore {
             exchange = begin()
         }
         connections[slot].kerberos = .checking(exchange, xid: xid, token: token)
-        effects.notices.append(.kerberosToken(connections[slot].id))
+        context.effects.notices.append(.kerberosToken(connections[slot].id))
         return true
     }
 
-    /// The token check that a `StepEffects.Notice.kerberosToken` asks the driver to run; nil if the
-    /// connection has ended.
-    package func kerberosCheck(
-        of id: ConnectionID
-    ) -> (exchange: any KerberosExchange, token: [UInt8], remote: RemoteAddress)? {
-        guard connections.contains(id),
-            case .checking(let exchange, _, let token) = connections[id.slot].kerberos
-        else { return nil }
-        return (exchange, token, connections[id.slot].remote)
-    }
-
     /// Replies to the client with the result of a token check, and resumes the connection.
-    package mutating func finishKerberosCheck(
-        of id: ConnectionID, _ step: KerberosStep, at now: Now, into output: inout StepEffects
+    mutating func finishKerberosCheck(
+        of id: ConnectionID, _ step: KerberosStep, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
     ) {
-        enter(&output, at: now)
-        defer { leave(&output) }
         let slot = id.slot
         guard connections.contains(id), connections[slot].phase != .closing,
             case .checking(let exchange, let xid, _) = connections[slot].kerberos
         else { return }
         connections[slot].kerberos = .idle(exchange)
         var reply = ByteBuffer()
-        swap(&reply, &connections[slot].outbox)
+        swap(&reply, &connections[slot].flow.outbox)
         switch step {
         case .challenge(let token): answerSASL(xid, token, reply: &reply)
         case .authenticated(let user):
-            add(authentication.sasl.identities(of: user), to: slot)
+            connections[slot].add(authentication.sasl.identities(of: user), context.settings)
             // Java's client holds its requests back until it receives a null token.
             answerSASL(xid, nil, reply: &reply)
         case .refused:
-            countRefusedCredential()
-            refuseSASL(xid, on: slot, reply: &reply)
+            context.statistics.authFailures += 1
+            refuseSASL(xid, on: slot, reply: &reply, &connections, &context)
         case .busy:
             // Close without a reply, so that the client retries. It would treat an authentication
             // error as final.
-            close(slot, .authenticationFailed(scheme: SASLPolicy.scheme))
+            connections.close(slot, .authenticationFailed(scheme: SASLPolicy.scheme), &context)
         }
-        swap(&reply, &connections[slot].outbox)
-        list(slot)
+        swap(&reply, &connections[slot].flow.outbox)
+        connections.list(slot, &context)
     }
 }

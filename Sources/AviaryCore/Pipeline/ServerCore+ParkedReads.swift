@@ -17,50 +17,54 @@ extension ServerCore {
         if code == .multiRead || code == .listWithStatAndData {
             expected = max(expected, settings.maximumWaitingBytes / Self.maximumParkedMultiReads)
         }
-        throttle.wait(.frame([UInt8](copying: frame), expected: expected), on: &connections[slot])
+        connections.wait(.frame([UInt8](copying: frame), expected: expected), on: slot)
     }
 
     /// Answers the queued requests up to the connection's next write. If the client is slow to read
     /// its replies, the requests are deferred, unless a write is queued behind them: a deferred
     /// read could wrongly observe that later write.
     mutating func answerWaiting(on slot: UInt32, reply: inout ByteBuffer) {
-        let mayDefer = connections[slot].parkedCount == connections[slot].waiting.count
-        let workBefore = turnWork
+        let mayDefer = connections[slot].flow.parkedCount == connections[slot].flow.waiting.count
+        let workBefore = context.turnWork
         var shared = SharedReplies()
-        while let next = connections[slot].waiting.first, connections[slot].phase != .closing {
+        while let next = connections[slot].flow.waiting.first, connections[slot].phase != .closing {
             if case .inFlight = next { break }
-            _ = throttle.popWaiting(on: &connections[slot])
-            let backlog = reply.readableBytes + connections[slot].buffers.usage.total
-            if backlog < settings.maximumReplyBatchBytes, connections[slot].overdue.isEmpty {
+            _ = connections.popWaiting(on: slot)
+            let backlog = reply.readableBytes + connections[slot].flow.buffers.usage.total
+            if backlog < settings.maximumReplyBatchBytes, connections[slot].flow.overdue.isEmpty {
                 answer(parked: next, on: slot, reply: &reply)
             } else if mayDefer {
-                connections[slot].overdue.append(next)
-                buffers.change(&connections[slot].buffers, at: now) { $0.queued += next.cost }
+                connections[slot].flow.overdue.append(next)
+                connections.buffers.change(&connections.slots[Int(slot)].flow.buffers, at: now) {
+                    $0.queued += next.cost
+                }
             } else {
                 answer(parked: next, sharing: &shared, on: slot, reply: &reply)
             }
         }
-        connections[slot].unchargedWork += turnWork - workBefore
-        turnWork = workBefore
+        connections[slot].flow.unchargedWork += context.turnWork - workBefore
+        context.turnWork = workBefore
     }
 
     /// Answers one batch of the deferred requests.
     mutating func answerOverdue(on slot: UInt32, reply: inout ByteBuffer) {
         while reply.readableBytes < settings.maximumReplyBatchBytes,
             connections[slot].phase != .closing,
-            let next = connections[slot].overdue.popFirst()
+            let next = connections[slot].flow.overdue.popFirst()
         {
-            buffers.change(&connections[slot].buffers, at: now) { $0.queued -= next.cost }
+            connections.buffers.change(&connections.slots[Int(slot)].flow.buffers, at: now) {
+                $0.queued -= next.cost
+            }
             answer(parked: next, on: slot, reply: &reply)
         }
-        if connections[slot].overdue.isEmpty { connections[slot].overdue = [] }
+        if connections[slot].flow.overdue.isEmpty { connections[slot].flow.overdue = [] }
     }
 
     /// Answers a queued read, sharing one copy of a large reply among identical reads. Reads are
     /// admitted based on a node's size at that time, so if the node has grown since, separate
     /// copies could take far more memory than expected.
     private mutating func answer(
-        parked: Connection.Waiting, sharing shared: inout SharedReplies, on slot: UInt32,
+        parked: ConnectionFlow.Waiting, sharing shared: inout SharedReplies, on slot: UInt32,
         reply: inout ByteBuffer
     ) {
         guard case .frame(let frame, _) = parked else {
@@ -74,11 +78,12 @@ extension ServerCore {
         if let rest = shared[request] {
             reply.writeInteger(Int32(xid.count + rest.readableBytes))
             reply.writeBytes(xid)
-            connections[slot].buffers.append(
-                exchange(&reply, with: ByteBuffer()), &buffers, at: now)
-            connections[slot].buffers.append(rest, isRepeat: true, &buffers, at: now)
+            connections.slots[Int(slot)].flow.buffers.append(
+                exchange(&reply, with: ByteBuffer()), &connections.buffers, at: now)
+            connections.slots[Int(slot)].flow.buffers.append(
+                rest, isRepeat: true, &connections.buffers, at: now)
             let byteCount = Self.lengthAndXidBytes + rest.readableBytes
-            countReply(tree.lastProcessedZxid, bytes: byteCount, on: slot, arrivedAt: nil)
+            connections[slot].countReply(tree.lastProcessedZxid, bytes: byteCount, &context)
             return charge(replyBytes: byteCount, for: frame.raw, on: slot)
         }
         let start = reply.writerIndex + Self.lengthAndXidBytes
@@ -88,19 +93,21 @@ extension ServerCore {
         if length >= settings.outboxPieceBytes, code?.setsWatches == false {
             shared[request] = reply.getSlice(at: start, length: length)
         }
-        connections[slot].buffers.append(exchange(&reply, with: ByteBuffer()), &buffers, at: now)
-        enforceCeiling()
+        connections.slots[Int(slot)].flow.buffers.append(
+            exchange(&reply, with: ByteBuffer()), &connections.buffers, at: now)
+        connections.enforceCeiling(&context)
     }
 
     private static let lengthAndXidBytes = 8
 
     private mutating func answer(
-        parked: Connection.Waiting, on slot: UInt32, reply: inout ByteBuffer
+        parked: ConnectionFlow.Waiting, on slot: UInt32, reply: inout ByteBuffer
     ) {
         switch parked {
         case .inFlight: preconditionFailure("a write is answered when it is committed")
         case .refusal(let xid, let error):
-            writeReply(xid, tree.lastProcessedZxid, error: error, to: &reply, slot)
+            connections[slot].writeReply(
+                xid, tree.lastProcessedZxid, error: error, to: &reply, &context)
         case .frame(let frame, _):
             var reader = JuteReader(frame.raw)
             let start = reply.writerIndex
@@ -109,18 +116,20 @@ extension ServerCore {
                 if header.type == OpCode.closeSession.rawValue {
                     localSessionClosed(header.xid, on: slot, reply: &reply)
                 } else {
-                    answer(header, reader, on: slot, reply: &reply)
+                    database.answerRead(
+                        header, reader, on: slot, reply: &reply, &connections, &context)
                 }
             } catch {
-                close(slot, .malformed(error))
+                connections.close(slot, .malformed(error), &context)
             }
             charge(replyBytes: reply.writerIndex - start, for: frame.raw, on: slot)
         }
     }
 
     private mutating func charge(replyBytes: Int, for frame: RawSpan, on slot: UInt32) {
-        turnWork += replyBytes / Self.bytesPerWork
-        if tenants.isEmpty { return }
-        tenants.charge(replyBytes, to: tenants.payers(of: frame, on: connections[slot]), at: now)
+        context.turnWork += replyBytes / StepContext.bytesPerWork
+        if connections.tenants.isEmpty { return }
+        connections.tenants.charge(
+            replyBytes, to: connections.tenants.payers(of: frame, on: connections[slot]), at: now)
     }
 }

@@ -3,50 +3,38 @@ import Zab
 
 /// Applies the memory limits of this server and, on a leader, of the other voters.
 extension ServerCore {
-    package var memoryBudget: MemoryBudget { buffers.budget }
+    package var memoryBudget: MemoryBudget { connections.buffers.budget }
 
     /// On a leader, the lowest tree size limit of all voters, including the leader itself.
-    package var treeLimit: TreeLimit? { preparer.treeLimit }
+    package var treeLimit: TreeLimit? { pipeline.preparer.treeLimit }
 
     /// Sets the memory limit, which may change while the server runs.
     package mutating func limitMemory(to bytes: Int, into output: inout StepEffects) {
         enter(&output)
         defer { leave(&output) }
         let budget = MemoryBudget(limitBytes: bytes, settings)
-        if budget == buffers.budget { return }
-        buffers.budget = budget
-        buffers.deadline = min(buffers.deadline, now.monotonicMilliseconds + 1)
+        if budget == connections.buffers.budget { return }
+        connections.buffers.budget = budget
+        updateCeiling()
+        connections.buffers.deadline = min(
+            connections.buffers.deadline, now.monotonicMilliseconds + 1)
         updateTreeLimit()
         announceTreeLimit()
-        releaseHeld()
+        connections.releaseHeld(&context)
     }
 
-    /// The memory that cached listings may use now. It is 0 on a member that is not serving
-    /// clients, which may need the memory to receive the leader's snapshot.
-    var listingLimitBytes: Int {
-        guard servesClients else { return 0 }
-        return buffers.budget.cacheBytes(treeBytes: tree.memoryBytes) - tree.parentPaths.byteCount
+    /// Gives the buffers the memory that the tree leaves. Call when either has changed.
+    mutating func updateCeiling() {
+        connections.ceilingBytes = connections.buffers.budget.ceilingBytes(
+            treeBytes: tree.memoryBytes + tree.cacheBytes)
     }
 
     /// Evicts cached listings if they exceed the memory that is now available to them.
     @inline(__always)
     mutating func shrinkListings() {
         if tree.listings.isEmpty { return }
-        let limitBytes = listingLimitBytes
-        tree.listings.shrink(to: limitBytes)
-    }
-
-    /// The most memory that buffers may take now, beside the tree and its caches.
-    var bufferCeilingBytes: Int {
-        buffers.budget.ceilingBytes(treeBytes: tree.memoryBytes + tree.cacheBytes)
-    }
-
-    /// The current size limit of a multiRead reply. ClickHouse reads thousands of rows at once, so
-    /// a reply may be as large as the tree, provided that it fits in half of the free buffer
-    /// memory.
-    var multiReadLimitBytes: Int {
-        let allowed = min(tree.memoryBytes, (bufferCeilingBytes - buffers.usage.total) / 2)
-        return min(settings.maximumMultiReadBytes, max(settings.maximumListingBytes, allowed))
+        let limitBytes = servesClients ? database.listingLimitBytes(connections.buffers.budget) : 0
+        database.tree.listings.shrink(to: limitBytes)
     }
 
     /// Discards the limits that learners have reported, and reports this server's limit to its
@@ -66,18 +54,21 @@ extension ServerCore {
 
     mutating func updateTreeLimit() {
         var limits =
-            buffers.budget.treeBytes.map { [TreeLimit(bytes: $0, server: settings.server)] } ?? []
+            connections.buffers.budget.treeBytes.map {
+                [TreeLimit(bytes: $0, server: settings.server)]
+            } ?? []
         for voter in ensemble?.voters ?? [] {
             guard let bytes = learnerTreeLimits[voter] else { continue }
             limits.append(TreeLimit(bytes: bytes, server: voter))
         }
         let lowest = limits.min { $0.bytes < $1.bytes }
-        preparer.limitTree(to: settings.refusesGrowthWhenFull ? lowest : nil)
+        pipeline.limitTree(to: settings.refusesGrowthWhenFull ? lowest : nil)
     }
 
     private mutating func announceTreeLimit() {
-        guard case .following = role, peer.followsAviary, buffers.budget.limitBytes != nil
+        guard case .following = role, peer.followsAviary,
+            connections.buffers.budget.limitBytes != nil
         else { return }
-        drive(.forward(.treeLimit(Int64(buffers.budget.treeBytes ?? 0))))
+        drive(.forward(.treeLimit(Int64(connections.buffers.budget.treeBytes ?? 0))))
     }
 }

@@ -33,22 +33,22 @@ struct RequestThrottle: Sendable {
     init(_ settings: ServerSettings) { self.settings = settings }
 
     /// Queues a request behind the connection's other pending requests.
-    mutating func wait(_ next: Connection.Waiting, on connection: inout Connection) {
+    mutating func wait(_ next: ConnectionFlow.Waiting, on connection: inout Connection) {
         if case .inFlight(let cost) = next { inFlightBytes += cost } else { parkedCount += 1 }
         outstandingCost += next.cost
         expectedReplyBytes += next.expectedReplyBytes
         if isLarge(next.cost) { largeBytes += next.cost }
-        if connection.waiting.isEmpty { waitingConnectionCount += 1 }
-        connection.wait(next)
+        if connection.flow.waiting.isEmpty { waitingConnectionCount += 1 }
+        connection.flow.wait(next)
     }
 
-    mutating func popWaiting(on connection: inout Connection) -> Connection.Waiting? {
-        guard let first = connection.popWaiting() else { return nil }
+    mutating func popWaiting(on connection: inout Connection) -> ConnectionFlow.Waiting? {
+        guard let first = connection.flow.popWaiting() else { return nil }
         if case .inFlight(let cost) = first { inFlightBytes -= cost } else { parkedCount -= 1 }
         outstandingCost -= first.cost
         expectedReplyBytes -= first.expectedReplyBytes
         if isLarge(first.cost) { largeBytes -= first.cost }
-        if connection.waiting.isEmpty { waitingConnectionCount -= 1 }
+        if connection.flow.waiting.isEmpty { waitingConnectionCount -= 1 }
         return first
     }
 

@@ -1,33 +1,41 @@
 import AviaryWire
 import NIOCore
 
-extension ServerCore {
-    mutating func watch(_ path: RawSpan, _ modes: WatchModes, on slot: UInt32)
+extension Database {
+    mutating func watch(
+        _ path: RawSpan, _ modes: WatchModes, on slot: UInt32, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    )
         throws(ZooKeeperError)
     {
-        if !tenants.isEmpty {
-            try tenants.checkWatchLimit(at: path, on: connections[slot], watches)
+        if !connections.tenants.isEmpty {
+            try connections.tenants.checkWatchLimit(at: path, on: connections[slot], watches)
         }
-        arm(path, modes, on: slot)
+        arm(path, modes, on: slot, &connections, &context)
     }
 
     private static let workPerWatch = 8
 
     /// Sets a watch without checking the tenant's watch limit, so that a reconnecting client keeps
     /// its watches.
-    private mutating func arm(_ path: RawSpan, _ modes: WatchModes, on slot: UInt32) {
-        let pair = tenants.isEmpty ? .none : tenants.pair(at: path, connections[slot].membership)
-        turnWork += Self.workPerWatch
+    private mutating func arm(
+        _ path: RawSpan, _ modes: WatchModes, on slot: UInt32, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    ) {
+        let pair =
+            connections.tenants.isEmpty
+            ? .none : connections.tenants.pair(at: path, connections[slot].membership)
+        context.turnWork += Self.workPerWatch
         guard let number = watches.add(modes, at: path, slot: slot, tenants: pair) else { return }
         connections[slot].watched.append(number)
         if connections[slot].watched.count >= connections[slot].watchedLimit {
-            dropStaleWatches(of: slot)
+            dropStaleWatches(of: slot, &connections)
         }
     }
 
     /// Drops the path ids of watches that have fired. The list must double in size before the next
     /// cleanup, which amortizes the cost.
-    private mutating func dropStaleWatches(of slot: UInt32) {
+    private mutating func dropStaleWatches(of slot: UInt32, _ connections: inout ConnectionTable) {
         var live: [UInt32] = []
         // Deduplicate by sorting, which is much faster than a set: the ids are mostly sorted.
         for number in connections[slot].watched.sorted()
@@ -39,11 +47,14 @@ extension ServerCore {
     }
 
     mutating func addWatch(
-        _ request: WatchRequest, on slot: UInt32
+        _ request: WatchRequest, on slot: UInt32, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
     ) throws(ZooKeeperError) {
         switch request.type {
-        case 0: try watch(request.path.bytes.raw, .persistent, on: slot)
-        case 1: try watch(request.path.bytes.raw, .persistentRecursive, on: slot)
+        case 0: try watch(request.path.bytes.raw, .persistent, on: slot, &connections, &context)
+        case 1:
+            try watch(
+                request.path.bytes.raw, .persistentRecursive, on: slot, &connections, &context)
         default: throw .marshallingError
         }
     }
@@ -71,72 +82,54 @@ extension ServerCore {
     /// Source: DataTree.setWatches, ZooKeeper 3.9.5.
     mutating func answerSetWatches(
         _ header: RequestHeader, _ source: consuming JuteReader, _ code: OpCode, on slot: UInt32,
-        reply: inout ByteBuffer
+        reply: inout ByteBuffer, _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
         let body = source
-        var cursor = connections[slot].setWatchesCursor.take() ?? SetWatchesCursor(code, at: now)
+        var cursor =
+            connections[slot].setWatchesCursor.take() ?? SetWatchesCursor(code, at: context.now)
         do throws(WireError) {
-            while !cursor.isAtEnd { rearm(try cursor.nextSlice(of: body), on: slot, reply: &reply) }
+            while !cursor.isAtEnd {
+                rearm(
+                    try cursor.nextSlice(of: body), on: slot, reply: &reply, &connections, &context)
+            }
         } catch {
-            writeReply(
-                header.xid, tree.lastProcessedZxid, error: .marshallingError, to: &reply, slot)
+            connections[slot].writeReply(
+                header.xid, tree.lastProcessedZxid, error: .marshallingError, to: &reply, &context)
             return
         }
-        writeReply(header.xid, tree.lastProcessedZxid, to: &reply, slot)
+        connections[slot].writeReply(header.xid, tree.lastProcessedZxid, to: &reply, &context)
     }
 
-    /// Applies the next slice of a long setWatches, unless it is the last one or is malformed.
-    ///
-    /// - Returns: true if the frame must stay in the driver's buffer until the connection's next
-    ///   turn.
-    mutating func applySliceOfSetWatches(
-        _ frame: RawSpan, _ admission: Admission, on slot: UInt32, reply: inout ByteBuffer
-    ) -> Bool {
-        let begun = connections[slot].setWatchesCursor.take()
-        var reader = JuteReader(frame)
-        guard admission == .admit, connections[slot].phase == .established,
-            connections[slot].waiting.isEmpty, let header = try? RequestHeader(from: &reader),
-            let code = OpCode(rawValue: header.type), code.setsWatches
-        else { return false }
-        var cursor = begun ?? SetWatchesCursor(code, at: now)
-        defer { connections[slot].setWatchesCursor = cursor }
-        guard !cursor.isAtLastSlice(of: reader.remaining),
-            let slice = try? cursor.nextSlice(of: reader)
-        else { return false }
-        rearm(slice, on: slot, reply: &reply)
-        answerPingEarly(on: slot, waitingSince: cursor.begunAt, reply: &reply)
-        connections[slot].input = .pending
-        return true
-    }
-
-    private mutating func rearm(
-        _ request: SetWatchesRequest, on slot: UInt32, reply: inout ByteBuffer
+    mutating func rearm(
+        _ request: SetWatchesRequest, on slot: UInt32, reply: inout ByteBuffer,
+        _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
-        func rearm(_ paths: [Path], _ mode: WatchModes, missed: (StatPersisted?) -> WatchEventType?)
-        {
+        func restore(
+            _ paths: [Path], _ mode: WatchModes, missed: (StatPersisted?) -> WatchEventType?
+        ) {
             for path in paths {
                 if let type = missed(tree.find(path).map { tree.persistedStat(of: $0) }) {
                     Self.writeNotification(type, path.bytes.raw, .none, to: &reply)
                 } else {
-                    arm(path.bytes.raw, mode, on: slot)
+                    arm(path.bytes.raw, mode, on: slot, &connections, &context)
                 }
             }
         }
         let seen = request.relativeZxid
-        rearm(request.data, .data) { stat in
+        restore(request.data, .data) { stat in
             guard let stat else { return .nodeDeleted }
             return stat.mzxid > seen ? .nodeDataChanged : nil
         }
-        rearm(request.exist, .data) { $0 == nil ? nil : .nodeCreated }
-        rearm(request.child, .child) { stat in
+        restore(request.exist, .data) { $0 == nil ? nil : .nodeCreated }
+        restore(request.child, .child) { stat in
             guard let stat else { return .nodeDeleted }
             return stat.pzxid > seen ? .nodeChildrenChanged : nil
         }
         for path in request.persistent?.plain ?? [] {
-            arm(path.bytes.raw, .persistent, on: slot)
+            arm(path.bytes.raw, .persistent, on: slot, &connections, &context)
         }
         for path in request.persistent?.recursive ?? [] {
-            arm(path.bytes.raw, .persistentRecursive, on: slot)
+            arm(path.bytes.raw, .persistentRecursive, on: slot, &connections, &context)
         }
     }
 }

@@ -2,21 +2,26 @@ import AviaryWire
 import NIOCore
 
 /// Sends the events of a committed transaction to the connections that watch them.
-extension ServerCore {
-    mutating func notifyOfEvents(_ zxid: Zxid, isObserved: Bool) {
+extension Database {
+    mutating func notifyOfEvents(
+        _ zxid: Zxid, isObserved: Bool, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    ) {
         var fired = WatchEvents()
         swap(&fired, &events)
         var batch = ByteBuffer()
         for event in fired.list {
-            notify(event.type, fired.path(of: event), event.acl, zxid, batch: &batch)
+            notify(
+                event.type, fired.path(of: event), event.acl, zxid, batch: &batch, &connections,
+                &context)
             if isObserved {
                 let path = Path(repairing: fired.path(of: event))
                 let audience = tree.audience(of: path, acl: event.acl)
-                effects.notices.append(
+                context.effects.notices.append(
                     .treeChanged(event.type, ByteString(path.bytes), zxid, audience))
             }
         }
-        deliver(&batch)
+        deliver(&batch, &connections, &context)
         batchSlots.removeAllForReuse()
         if isObserved { observedChanges?.noteReported(fired.list.count) }
         fired.removeAll()
@@ -28,19 +33,19 @@ extension ServerCore {
     /// - Parameter batch: consecutive events with the same recipients, who share one copy.
     private mutating func notify(
         _ type: WatchEventType, _ path: RawSpan, _ acl: [ACL], _ zxid: Zxid,
-        batch: inout ByteBuffer
+        batch: inout ByteBuffer, _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
         watches.fire(type, at: path, into: &firedSlots)
         if firedSlots.isEmpty { return }
-        statistics.countWatches(firedSlots.count, of: type)
+        context.statistics.countWatches(firedSlots.count, of: type)
         let isOpen = acl == ACL.openToAll
         var slots = exchange(&firedSlots, with: [])
         slots.removeAll {
             !connections[$0].exists || connections[$0].phase == .closing
-                || !isOpen && !preparer.access.permits(acl, .read, connections[$0].identities)
+                || !isOpen && !access.permits(acl, .read, connections[$0].identities)
         }
         if slots != batchSlots {
-            deliver(&batch)
+            deliver(&batch, &connections, &context)
             swap(&slots, &batchSlots)
         }
         slots.removeAllForReuse()
@@ -48,28 +53,36 @@ extension ServerCore {
         let start = batch.writerIndex
         Self.writeNotification(type, path, zxid, to: &batch)
         for slot in batchSlots { connections[slot].statistics.sent += 1 }
-        statistics.packetsSent += batchSlots.count
-        statistics.watchBytes += batchSlots.count * (batch.writerIndex - start)
-        if batch.readableBytes >= settings.outboxPieceBytes { deliver(&batch) }
+        context.statistics.packetsSent += batchSlots.count
+        context.statistics.watchBytes += batchSlots.count * (batch.writerIndex - start)
+        if batch.readableBytes >= context.settings.outboxPieceBytes {
+            deliver(&batch, &connections, &context)
+        }
     }
 
-    private mutating func deliver(_ batch: inout ByteBuffer) {
+    private mutating func deliver(
+        _ batch: inout ByteBuffer, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    ) {
         if batch.readableBytes == 0 { return }
         let frames = exchange(&batch, with: ByteBuffer())
-        let share = frames.readableBytes >= settings.outboxPieceBytes ? buffers.newShare() : nil
+        let share =
+            frames.readableBytes >= context.settings.outboxPieceBytes
+            ? connections.buffers.newShare() : nil
         for slot in batchSlots where connections[slot].phase != .closing {
             if let share {
-                queueOutbox(of: slot)
-                connections[slot].buffers.append(frames, share: share, &buffers, at: now)
-            } else if connections[slot].outbox.readableBytes == 0 {
-                connections[slot].outbox = frames
+                connections.queueOutbox(of: slot, &context)
+                connections.slots[Int(slot)].flow.buffers.append(
+                    frames, share: share, &connections.buffers, at: context.now)
+            } else if connections[slot].flow.outbox.readableBytes == 0 {
+                connections[slot].flow.outbox = frames
             } else {
-                connections[slot].outbox.writeImmutableBuffer(frames)
-                accountForOutbox(of: slot)
+                connections[slot].flow.outbox.writeImmutableBuffer(frames)
+                connections.accountForOutbox(of: slot, &context)
             }
-            list(slot)
+            connections.list(slot, &context)
         }
-        if share != nil { enforceCeiling() }
+        if share != nil { connections.enforceCeiling(&context) }
     }
 
     static func writeNotification(

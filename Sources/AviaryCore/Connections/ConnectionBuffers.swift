@@ -16,7 +16,7 @@ struct ConnectionBuffers: Sendable {
     /// the queue.
     fileprivate static let referenceBytes = 2 * MemoryLayout<Piece>.stride
 
-    /// The output that precedes `Connection.outbox`.
+    /// The output that precedes `ConnectionFlow.outbox`.
     private var pieces: Deque<Piece> = []
     /// The number of pieces that the driver must take before the next request is processed.
     private var piecesBeforeNextTurn = 0

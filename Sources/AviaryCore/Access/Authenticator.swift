@@ -1,0 +1,85 @@
+import AviaryWire
+import NIOCore
+
+/// Checks the credentials that clients send, and gives their connections identities.
+struct Authenticator: Sendable {
+    let authentication: Authentication
+    /// See `ServerSettings.requiredSchemes`.
+    let requiredSchemes: [ByteString]
+    private var loginThrottle = LoginThrottle()
+
+    init(_ authentication: Authentication, _ settings: ServerSettings) {
+        self.authentication = authentication
+        requiredSchemes = settings.requiredSchemes
+    }
+
+    /// Handles an auth packet.
+    mutating func authenticate(
+        _ header: RequestHeader, _ reader: consuming JuteReader, on slot: UInt32,
+        reply: inout ByteBuffer, _ known: KnownDigests, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    ) throws(WireError) {
+        var reader = reader
+        let packet = try AuthPacket(from: &reader)
+        let identities = packet.scheme.flatMap { scheme in
+            authentication.identities(
+                scheme: scheme, auth: packet.auth, remote: connections[slot].remote,
+                own: connections[slot].identities)
+        }
+        if packet.scheme == "ensemble", authentication.ensembleNames != nil {
+            context.statistics.ensembleNames.count(packet.auth, isRight: identities != nil)
+        }
+        let (scheme, remote) = (packet.scheme ?? "", connections[slot].remote)
+        // If the login is throttled, close without a reply: clients do not retry after an
+        // authentication error.
+        guard admit(identities, scheme: scheme, from: remote, known, &context) else {
+            return connections.close(slot, .authenticationFailed(scheme: scheme), &context)
+        }
+        var answer = ReplyHeader(xid: header.xid, zxid: .zero)
+        if identities.map({ connections[slot].add($0, context.settings) }) != true {
+            answer.error = ZooKeeperError.authFailed.rawValue
+            if identities != nil {
+                countFailure(LoginAttempt(scheme: scheme, from: remote), &context)
+            }
+            connections.close(slot, .authenticationFailed(scheme: scheme), &context)
+            // With no reply the client tries the next server, which may be in the right ensemble.
+            if packet.scheme == "ensemble", authentication.ensembleNames != nil { return }
+        }
+        reply.writeReply(answer)
+    }
+
+    mutating func admit(_ attempt: LoginAttempt, isCorrect: Bool, _ context: inout StepContext)
+        -> Bool
+    {
+        let isThrottled = loginThrottle.isThrottled(attempt, at: context.now.monotonicMilliseconds)
+        if isCorrect && !isThrottled { return true }
+        if !isThrottled { loginThrottle.addFailure(attempt, at: context.now.monotonicMilliseconds) }
+        countFailure(attempt, isThrottled: isThrottled, &context)
+        return !isThrottled
+    }
+
+    mutating func admit(
+        _ identities: [Identity]?, scheme: ByteString, from remote: RemoteAddress,
+        _ known: KnownDigests, _ context: inout StepContext
+    )
+        -> Bool
+    {
+        guard let identities else {
+            let name = ByteString(repairing: Array(scheme.bytes.prefix(32)))
+            countFailure(LoginAttempt(scheme: name, from: remote), &context)
+            return true
+        }
+        guard let identity = identities.last, let user = identity.digestUser,
+            let isCorrect = known.isCorrect(identity)
+        else { return true }
+        return admit(
+            LoginAttempt(scheme: scheme, user: user, from: remote), isCorrect: isCorrect, &context)
+    }
+
+    private mutating func countFailure(
+        _ attempt: LoginAttempt, isThrottled: Bool = false, _ context: inout StepContext
+    ) {
+        context.statistics.authFailures += 1
+        context.effects.notices.append(.loginFailed(attempt, isThrottled: isThrottled))
+    }
+}

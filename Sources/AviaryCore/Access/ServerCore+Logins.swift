@@ -1,0 +1,83 @@
+package import AviaryWire
+
+/// The parts of a login that the driver performs: TLS, Kerberos and HTTP.
+extension ServerCore {
+    /// Applies the login throttle to an attempt. Every password check must call this.
+    ///
+    /// - Returns: false if the attempt is throttled. The caller then must not reveal whether it was correct.
+    package mutating func admit(
+        _ attempt: LoginAttempt, isCorrect: Bool, at now: Now, into output: inout StepEffects
+    ) -> Bool {
+        enter(&output, at: now)
+        defer { leave(&output) }
+        return authenticator.admit(attempt, isCorrect: isCorrect, &context)
+    }
+
+    /// Throttles an auth packet. `identities` is nil if the packet was refused.
+    package mutating func admit(
+        _ identities: [Identity]?, scheme: ByteString, from remote: RemoteAddress, at now: Now,
+        into output: inout StepEffects
+    ) -> Bool {
+        enter(&output, at: now)
+        defer { leave(&output) }
+        return authenticator.admit(identities, scheme: scheme, from: remote, knownDigests, &context)
+    }
+
+    /// Counts a rejected certificate or Kerberos ticket. These cannot be guessed, so they are not
+    /// throttled.
+    package mutating func countRefusedCredential() { context.statistics.authFailures += 1 }
+
+    var knownDigests: KnownDigests {
+        KnownDigests(
+            superDigest: authenticator.authentication.digest?.superDigest,
+            rootACL: tree.acl(of: .root))
+    }
+
+    /// See `KnownDigests.isCorrect`.
+    package func isCorrect(digest identity: Identity) -> Bool? { knownDigests.isCorrect(identity) }
+
+    /// The required schemes, if an HTTP caller has authenticated with none of them. Empty if these
+    /// identities may access nodes.
+    ///
+    /// The superuser is accepted under any scheme, because the admin server may have no other way
+    /// to authenticate an operator.
+    package func missingSchemes(of identities: [Identity]) -> [ByteString] {
+        let isEnough = identities.contains {
+            $0 == .superUser || settings.requiredSchemes.contains($0.scheme)
+        }
+        return isEnough ? [] : settings.requiredSchemes
+    }
+
+    /// Records that a connection has completed its TLS handshake.
+    ///
+    /// - Parameter name: the subject of the client's certificate, in Java's format; nil if the
+    ///   client presented none.
+    package mutating func secured(_ id: ConnectionID, certificate name: ByteString?) {
+        guard connections.contains(id) else { return }
+        connections[id.slot].isEncrypted = true
+        if let name {
+            connections[id.slot].add(
+                authenticator.authentication.x509.identities(of: name), settings)
+        }
+    }
+
+    /// The token check that a `StepEffects.Notice.kerberosToken` asks the driver to run; nil if the
+    /// connection has ended.
+    package func kerberosCheck(
+        of id: ConnectionID
+    ) -> (exchange: any KerberosExchange, token: [UInt8], remote: RemoteAddress)? {
+        guard connections.contains(id),
+            case .checking(let exchange, _, let token) = connections[id.slot].kerberos
+        else { return nil }
+        return (exchange, token, connections[id.slot].remote)
+    }
+
+    /// Replies to the client with the result of a token check, and resumes the connection.
+    package mutating func finishKerberosCheck(
+        of id: ConnectionID, _ step: KerberosStep, at now: Now, into output: inout StepEffects
+    ) {
+        enter(&output, at: now)
+        defer { leave(&output) }
+        authenticator.finishKerberosCheck(of: id, step, &connections, &context)
+    }
+}

@@ -1,0 +1,39 @@
+import AviaryWire
+import DequeModule
+import NIOCore
+import Zab
+
+extension ConnectionTable {
+    /// Recomputes the totals, and traps on a mismatch.
+    func checkInvariants(proposalCount: Int) {
+        var cost = 0
+        var parked = 0
+        var inFlightCount = 0
+        for connection in all {
+            var own = 0
+            for waiting in connection.flow.waiting {
+                own += waiting.cost
+                if case .inFlight = waiting { inFlightCount += 1 } else { parked += 1 }
+            }
+            precondition(
+                own == connection.flow.waitingCost, "what a connection waits for is counted")
+            cost += own
+            if connection.flow.isHeld {
+                precondition(throttle.held.contains(connection.id), "who is held is let go again")
+            }
+        }
+        precondition(
+            all.reduce(0) { $0 + $1.flow.buffers.usage.total }
+                == buffers.usage.total + buffers.savedBytes,
+            "buffers are counted")
+        precondition(
+            all.reduce(0) { $0 + $1.flow.expectedReplyBytes } == throttle.expectedReplyBytes,
+            "expected replies are counted")
+        precondition(cost == throttle.outstandingCost, "what waits is counted")
+        precondition(parked == throttle.parkedCount, "parked requests are counted")
+        precondition(
+            all.count { !$0.flow.waiting.isEmpty } == throttle.waitingConnectionCount,
+            "connections that wait are counted")
+        precondition(inFlightCount <= proposalCount, "each write waits for one proposal")
+    }
+}

@@ -1,0 +1,368 @@
+import AviaryWire
+import NIOCore
+import Zab
+
+/// Takes sessions from their handshake to their end, and attaches them to connections. The steps
+/// that need the ensemble are left to the caller.
+struct SessionLifecycle: ~Copyable, Sendable {
+    /// The work limit for one slice of session expiries, measured in ephemeral nodes. It amounts to
+    /// a few milliseconds.
+    static let expirySliceWork = 2048
+    private static let workPerExpiry = 4
+
+    /// How this server serves clients.
+    enum Mode {
+        case leader
+        case learner
+        case readOnly
+    }
+
+    /// The step that a handshake still needs.
+    enum Handshake {
+        /// The client has been answered, or its connection closed.
+        case finished
+        case create(SessionID)
+        /// The session is not known to be valid here, so the ensemble decides.
+        case revalidate(SessionID)
+    }
+
+    private(set) var tracker: SessionTracker
+    private(set) var throttle: ConnectionThrottle
+    private var closed = ClosedSessions()
+    private var clientsAhead = ClientsAhead()
+    /// The zxid of the last closeSession in a full slice of session expiries. The next slice waits
+    /// until it is applied; otherwise a single commit could apply all slices at once.
+    private var expiryBarrier = Zxid.zero
+    /// Sessions that may not reconnect here for now; tests use this to cut a client off.
+    var barred: Set<SessionID> = []
+
+    init(_ settings: ServerSettings, seed: UInt64, at now: Now) {
+        tracker = SessionTracker(
+            server: settings.server, tickMilliseconds: settings.tickTimeMilliseconds, at: now)
+        throttle = ConnectionThrottle(settings.connectionThrottle, seed: seed, at: now)
+    }
+
+    @inline(__always)
+    subscript(id: SessionID) -> SessionTracker.Session? { tracker[id] }
+
+    /// Starts over in a new role.
+    ///
+    /// - Parameter overlap: on a leader, which takes over all sessions, see `SessionTracker.inherit`.
+    mutating func restart(with timeouts: [SessionID: Int32], overlap: Int64?, at now: Now) {
+        tracker.removeAll()
+        for (id, timeout) in timeouts.sorted(by: { $0.key < $1.key }) {
+            tracker.reserve(id)
+            if let overlap {
+                tracker.inherit(id, timeoutMilliseconds: timeout, overlap: overlap, at: now)
+            }
+        }
+    }
+
+    // MARK: Handshakes
+
+    /// Handles a connection's first frame, which creates a session or resumes one.
+    ///
+    /// Source: ZooKeeperServer.processConnectRequest, 3.9.5. Unlike in Apache, the password is
+    /// checked before the session's other connection is closed, so that nobody can disconnect
+    /// another client.
+    mutating func handshake(
+        _ request: ConnectRequest, as mode: Mode, on slot: UInt32, reply: inout ByteBuffer,
+        _ database: borrowing Database, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    ) -> Handshake {
+        var end = refusal(of: request, as: mode, last: database.tree.lastProcessedZxid, &context)
+        if end == nil, request.session == .none {
+            end = connections.tenants.refusal(
+                ofNewSessionOn: &connections.slots[Int(slot)], database.access)
+            if end != nil { context.statistics.connectionsRejected += 1 }
+        }
+        if let end {
+            connections.close(slot, end, &context)
+            return .finished
+        }
+        connections[slot].readOnlyByte = request.readOnly == nil ? nil : mode == .readOnly
+        connections[slot].timeoutMilliseconds = min(
+            max(request.timeoutMilliseconds, context.settings.minimumSessionTimeoutMilliseconds),
+            context.settings.maximumSessionTimeoutMilliseconds)
+        if request.session == .none {
+            return create(as: mode, on: slot, reply: &reply, &connections, &context)
+        }
+        let isGlobal = database.tree.sessions[request.session] != nil
+        return reattach(
+            request, isGlobal: isGlobal, as: mode, on: slot, reply: &reply, &connections, &context)
+    }
+
+    private mutating func refusal(
+        of request: ConnectRequest, as mode: Mode, last: Zxid, _ context: inout StepContext
+    ) -> ConnectionEnd? {
+        context.statistics.connectionRequests += 1
+        let new: ConnectionThrottle.Handshake = context.settings.localSessions ? .local : .global
+        let isAdmitted = throttle.admits(request.session == .none ? new : .renewal, at: context.now)
+        context.statistics.connectionTokenDeficit.add(Int64(throttle.deficit))
+        guard isAdmitted else {
+            context.statistics.connectionsRejected += 1
+            return .throttled
+        }
+        if request.lastZxidSeen > last {
+            context.statistics.unsuccessfulHandshakes += 1
+            let (seen, time) = (request.lastZxidSeen, context.now.monotonicMilliseconds)
+            let isLost =
+                mode != .readOnly
+                && clientsAhead.isSuspicious(
+                    seen, last: last, isLearner: mode == .learner, at: time)
+            return .clientAhead(seen: seen, last: last, isLost: isLost)
+        }
+        return mode == .readOnly && request.readOnly != true ? .readOnly : nil
+    }
+
+    private mutating func create(
+        as mode: Mode, on slot: UInt32, reply: inout ByteBuffer,
+        _ connections: inout ConnectionTable, _ context: inout StepContext
+    ) -> Handshake {
+        let id = tracker.makeID()
+        connections[slot].session = id
+        connections[slot].phase = .establishing
+        connections[slot].statistics.lastOperation = .createSession
+        let isLocal = context.settings.localSessions || mode == .readOnly
+        if isLocal || mode == .leader {
+            tracker.add(
+                id, timeoutMilliseconds: connections[slot].timeoutMilliseconds,
+                owner: .connection(connections[slot].id), isLocal: isLocal, at: context.now)
+        }
+        guard isLocal else { return .create(id) }
+        establish(on: slot, reply: &reply, &connections, &context)
+        return .finished
+    }
+
+    private mutating func reattach(
+        _ request: ConnectRequest, isGlobal: Bool, as mode: Mode, on slot: UInt32,
+        reply: inout ByteBuffer,
+        _ connections: inout ConnectionTable, _ context: inout StepContext
+    ) -> Handshake {
+        let id = request.session
+        context.statistics.revalidations += 1
+        let isKnown = tracker[id].map { !$0.isClosing } ?? false
+        // Local sessions end when their server's role changes, so report such a session as expired:
+        // its client can then open a new one.
+        let wasLocal = context.settings.localSessions && !isGlobal
+        if barred.contains(id) {
+            connections.close(slot, .barred, &context)
+        } else if mode == .readOnly && !isKnown && !wasLocal {
+            // Only the leader knows whether a global session is still valid.
+            connections.close(slot, .notServing, &context)
+        } else if request.password != id.password {
+            refuseSession(on: slot, .wrongPassword(id), reply: &reply, &connections, &context)
+        } else if isKnown && (mode != .learner || tracker[id]?.isLocal == true) {
+            resume(id, on: slot, reply: &reply, &connections, &context)
+        } else {
+            connections[slot].session = id
+            connections[slot].phase = .establishing
+            return .revalidate(id)
+        }
+        return .finished
+    }
+
+    mutating func refuseSession(
+        on slot: UInt32, _ end: ConnectionEnd, reply: inout ByteBuffer,
+        _ connections: inout ConnectionTable, _ context: inout StepContext
+    ) {
+        connections[slot].session = .none
+        writeConnectResponse(
+            .refused(readOnly: connections[slot].readOnlyByte), to: &reply, &context)
+        context.statistics.unsuccessfulHandshakes += 1
+        connections.close(slot, end, &context)
+    }
+
+    /// Attaches a session to this connection, and closes its previous one.
+    private mutating func resume(
+        _ id: SessionID, on slot: UInt32, reply: inout ByteBuffer,
+        _ connections: inout ConnectionTable, _ context: inout StepContext
+    ) {
+        let connection = connections[slot].id
+        if let other = tracker[id]?.connection, other != connection, connections.contains(other) {
+            connections.close(other.slot, .movedOn, &context)
+        }
+        let timeout = connections[slot].timeoutMilliseconds
+        let owner = SessionTracker.Owner.connection(connection)
+        if tracker[id] == nil {
+            tracker.add(id, timeoutMilliseconds: timeout, owner: owner, at: context.now)
+        } else {
+            tracker.attach(id, to: owner, timeoutMilliseconds: timeout, at: context.now)
+        }
+        connections[slot].session = id
+        establish(on: slot, reply: &reply, &connections, &context)
+    }
+
+    /// Completes a connection's handshake once its session has been created.
+    mutating func sessionCreated(
+        on slot: UInt32, reply: inout ByteBuffer, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    ) {
+        let id = connections[slot].session
+        let timeout = connections[slot].timeoutMilliseconds
+        if tracker[id] == nil {
+            let owner = SessionTracker.Owner.connection(connections[slot].id)
+            tracker.add(id, timeoutMilliseconds: timeout, owner: owner, at: context.now)
+        }
+        establish(on: slot, reply: &reply, &connections, &context)
+    }
+
+    private mutating func establish(
+        on slot: UInt32, reply: inout ByteBuffer, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    ) {
+        let id = connections[slot].session
+        connections[slot].phase = .established
+        writeConnectResponse(
+            ConnectResponse(
+                timeoutMilliseconds: connections[slot].timeoutMilliseconds, session: id,
+                password: id.password, readOnly: connections[slot].readOnlyByte), to: &reply,
+            &context)
+    }
+
+    private mutating func writeConnectResponse(
+        _ response: ConnectResponse, to reply: inout ByteBuffer, _ context: inout StepContext
+    ) {
+        let start = reply.beginFrame()
+        response.write(to: &reply)
+        reply.endFrame(start)
+        context.statistics.packetsSent += 1
+    }
+
+    /// Completes the handshake of a client that is waiting for revalidation.
+    mutating func revalidated(
+        _ session: SessionID, _ isValid: Bool, for id: ConnectionID,
+        _ connections: inout ConnectionTable, _ context: inout StepContext
+    ) {
+        guard connections.contains(id), connections[id.slot].phase == .establishing else { return }
+        var reply = ByteBuffer()
+        swap(&reply, &connections[id.slot].flow.outbox)
+        if isValid {
+            resume(session, on: id.slot, reply: &reply, &connections, &context)
+        } else {
+            refuseSession(
+                on: id.slot, .unknownSession(session), reply: &reply, &connections, &context)
+        }
+        swap(&reply, &connections[id.slot].flow.outbox)
+        connections.list(id.slot, &context)
+    }
+
+    // MARK: Learners' sessions
+
+    mutating func add(_ id: SessionID, timeoutMilliseconds: Int32, of link: LinkID, at now: Now) {
+        tracker.add(id, timeoutMilliseconds: timeoutMilliseconds, owner: .learner(link), at: now)
+    }
+
+    /// Moves a session to a learner, and closes its connection here.
+    ///
+    /// - Returns: false if the session is over, or is local and so cannot move.
+    mutating func move(
+        _ id: SessionID, to link: LinkID, timeoutMilliseconds: Int32,
+        _ connections: inout ConnectionTable, _ context: inout StepContext
+    ) -> Bool {
+        guard let session = tracker[id], !session.isClosing, !session.isLocal else { return false }
+        cutOff(id, .movedOn, &connections, &context)
+        tracker.attach(
+            id, to: .learner(link), timeoutMilliseconds: timeoutMilliseconds, at: context.now)
+        return true
+    }
+
+    /// The error for a request that a learner has forwarded; nil if its session may send it.
+    mutating func refusal(of id: SessionID, over link: LinkID, _ context: inout StepContext)
+        -> ZooKeeperError?
+    {
+        switch tracker.standing(of: id, to: .learner(link)) {
+        case .valid: return nil
+        case .moved: return .sessionMoved
+        case .closing: return .sessionExpired
+        case .unknown:
+            // The session may be local to the learner that forwarded the request.
+            let isOwn = id.rawValue >> 56 & 0xff == context.settings.server.rawValue & 0xff
+            return context.settings.localSessions && !isOwn && !closed.contains(id)
+                ? nil : .sessionExpired
+        }
+    }
+
+    // MARK: Live sessions
+
+    mutating func touch(_ id: SessionID, at now: Now) { tracker.touch(id, at: now) }
+
+    mutating func takeTouched() -> [SessionTouch] { tracker.takeTouched() }
+
+    mutating func upgrade(_ id: SessionID) { tracker.upgrade(id) }
+
+    mutating func detach(_ id: SessionID, from connection: ConnectionID) {
+        tracker.detach(id, from: connection)
+    }
+
+    /// Closes a session's connection to this server.
+    ///
+    /// - Returns: whether the session had one.
+    @discardableResult
+    func cutOff(
+        _ id: SessionID, _ end: ConnectionEnd, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    ) -> Bool {
+        guard let connection = tracker[id]?.connection, connections.contains(connection)
+        else { return false }
+        connections.close(connection.slot, end, &context)
+        return true
+    }
+
+    /// Disconnects the clients whose sessions the leader may expire, because this learner's
+    /// activity reports have not reached the leader for `lag` milliseconds. The threshold is two
+    /// thirds of the session timeout, since a client may already have been idle for the other
+    /// third.
+    mutating func disconnectClients(
+        outlastedBy lag: Int64, _ connections: inout ConnectionTable, _ context: inout StepContext
+    ) {
+        for slot in connections.slotsInUse where connections[slot].session != .none {
+            guard Int64(connections[slot].timeoutMilliseconds) * 2 / 3 <= lag,
+                tracker[connections[slot].session]?.isLocal != true
+            else { continue }
+            connections.close(slot, .leaderLagging(milliseconds: lag), &context)
+        }
+    }
+
+    // MARK: Ending
+
+    mutating func pauseExpiry() { tracker.pause() }
+
+    mutating func resumeExpiry(at now: Now) { tracker.resume(at: now) }
+
+    @inline(__always)
+    func expiryDeadline(applied: Zxid, at now: Now) -> Int64 {
+        guard tracker.hasOverdue else { return tracker.deadline ?? .max }
+        return applied < expiryBarrier ? .max : now.monotonicMilliseconds + 1
+    }
+
+    /// The next slice of sessions that have timed out; nil until the previous slice is applied.
+    mutating func takeExpired(in tree: borrowing DataTree, at now: Now) -> [SessionID]? {
+        if tracker.hasOverdue, tree.lastProcessedZxid < expiryBarrier { return nil }
+        var (slice, work) = ([SessionID](), 0)
+        while work < Self.expirySliceWork, let id = tracker.popExpired(at: now) {
+            work += Self.workPerExpiry + (tree.ephemerals[id]?.count ?? 0)
+            slice.append(id)
+        }
+        return slice
+    }
+
+    mutating func delayNextSlice(until zxid: Zxid) {
+        expiryBarrier = tracker.hasOverdue ? zxid : .zero
+    }
+
+    /// Rejects further requests from a session whose closeSession is being proposed.
+    ///
+    /// - Parameter lag: how far a learner may be behind, in milliseconds.
+    mutating func beginClosing(_ id: SessionID, lag: Int64, _ context: inout StepContext) {
+        tracker.markClosing(id)
+        if context.settings.localSessions { closed.insert(id, retention: lag, at: context.now) }
+    }
+
+    mutating func end(
+        _ id: SessionID, _ connections: inout ConnectionTable, _ context: inout StepContext
+    ) {
+        cutOff(id, .sessionOver, &connections, &context)
+        tracker.remove(id)
+    }
+}
