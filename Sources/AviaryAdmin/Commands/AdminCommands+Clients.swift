@@ -70,7 +70,7 @@ extension JSON {
     }
 
     /// Source: ServerCnxn.getConnectionInfo, ZooKeeper 3.9.5.
-    fileprivate init(_ view: ServerCore.ConnectionView, brief: Bool) {
+    fileprivate init(_ view: ConnectionView, brief: Bool) {
         let statistics = view.statistics
         var members: [(key: String, value: JSON)] = [
             ("remote_socket_address", .string("\(view.remote.host):\(view.remote.port)")),

@@ -138,7 +138,7 @@ struct ConsoleAPI: Sendable {
     func node(_ request: AdminRequest) -> AdminResponse {
         let path = Path(request.value("path") ?? "/")
         let own = identities(request)
-        let found = monitor.read { core -> Result<ServerCore.NodeView, ZooKeeperError> in
+        let found = monitor.read { core -> Result<NodeView, ZooKeeperError> in
             do throws(ZooKeeperError) {
                 return .success(try core.nodeView(at: path, for: own))
             } catch {
@@ -152,7 +152,7 @@ struct ConsoleAPI: Sendable {
         }
     }
 
-    private static func json(of node: ServerCore.NodeView, at path: Path) -> JSON {
+    private static func json(of node: NodeView, at path: Path) -> JSON {
         let stat = node.stat
         let data = node.data ?? []
         var members: [(key: String, value: JSON)] = [

@@ -106,60 +106,16 @@ extension ServerCore {
                 settleAudits()
             case .lagging(let milliseconds):
                 sessions.disconnectClients(outlastedBy: milliseconds, &connections, &context)
-            case let other: pass(on: other)
+            case .installSnapshot:
+                context.effects.disk.append(.installSnapshot(snapshotOfIncoming()))
+            case let other:
+                if case .disconnectLearner(let link) = other { learnerWindows.remove(link) }
+                context.pass(on: other, database.tree)
             }
         }
         let isLarge = ordered.capacity * MemoryLayout<QuorumPeer.Effect>.stride > Capacity.bytesKept
         if !isLarge { spareEffects.append(consume ordered) }
         if isSnapshotDue { orderSnapshot(rollingLog: true) }
-    }
-
-    /// Passes disk and network effects on to the driver.
-    private mutating func pass(on effect: QuorumPeer.Effect) {
-        switch effect {
-        case .saveEpochs(let accepted, let current):
-            context.effects.disk.append(.saveEpochs(accepted: accepted, current: current))
-        case .quarantine: context.effects.disk.append(.quarantine)
-        case .finishRecovery: context.effects.disk.append(.finishRecovery)
-        case .noteEnsembleExists: context.effects.disk.append(.noteEnsembleExists)
-        case .saveSummary(let summary): context.effects.disk.append(.saveSummary(summary))
-        case .saveLeaderVoters(let list): context.effects.disk.append(.saveLeaderVoters(list))
-        case .noteCommitted(let zxid): context.effects.disk.append(.noteCommitted(zxid))
-        case .truncate(let zxid): context.effects.disk.append(.truncate(after: zxid))
-        case .installSnapshot: context.effects.disk.append(.installSnapshot(snapshotOfIncoming()))
-        case .vote(let notification, let server):
-            context.effects.peers.append(.vote(notification, to: server))
-        case .listen: context.effects.peers.append(.listen)
-        case .sendToLearner(let message, let link):
-            if message.beginsDifference { context.statistics.quorum.differencesSent += 1 }
-            context.effects.peers.append(.sendToLearner(message, link))
-        case .sendToLearners(let message, let links):
-            context.effects.peers.append(.sendToLearners(message, links))
-        case .sendSnapshot(let zxid, let link):
-            // Starting an epoch advances the tree's zxid without changing its data, so the tree's
-            // zxid may be later than `zxid`.
-            let last = tree.lastProcessedZxid
-            precondition(
-                last == zxid || (last > zxid && last.counter == 0),
-                "the tree is what was committed")
-            context.statistics.quorum.snapshotsSent += 1
-            context.effects.peers.append(.sendSnapshot(zxid, tree.snapshot, link))
-        case .readLog(let start, let end, let link):
-            context.effects.peers.append(.readLog(from: start, through: end, link))
-        case .awaitDrain(let link): context.effects.peers.append(.awaitDrain(link))
-        case .disconnectLearner(let link):
-            learnerWindows.remove(link)
-            context.effects.peers.append(.disconnectLearner(link))
-        case .disconnectLearners: context.effects.peers.append(.disconnectLearners)
-        case .connect(let server, let link):
-            context.effects.peers.append(.connect(to: server, link))
-        case .sendToLeader(let message, let link):
-            context.effects.peers.append(.sendToLeader(message, link))
-        case .disconnectLeader(let link): context.effects.peers.append(.disconnectLeader(link))
-        case .answerPing, .append, .commit, .adopt, .configured, .startEpoch, .changed, .report,
-            .receivedFromLearner, .receivedFromLeader, .lagging:
-            preconditionFailure("the core carries this out itself")
-        }
     }
 
     /// The sessions that were active on this server and on its observers.
@@ -316,16 +272,6 @@ extension ServerCore {
     mutating func describeEnsemble() {
         guard let configuration else { return }
         database.tree.setConfiguration(configuration.bytes, at: now.wallMilliseconds)
-    }
-}
-
-extension LeaderMessage {
-    /// Whether this message starts a DIFF or TRUNC synchronization.
-    fileprivate var beginsDifference: Bool {
-        switch self {
-        case .diff, .trunc: true
-        default: false
-        }
     }
 }
 

@@ -65,7 +65,10 @@ extension ServerCore {
                     replyBytes: reply.writerIndex - start, on: &connections.slots[Int(slot)],
                     at: now)
             }
-            if connections[slot].flow.parkedCount > 0 { answerWaiting(on: slot, reply: &reply) }
+            if connections[slot].flow.parkedCount > 0 {
+                database.answerWaiting(on: slot, reply: &reply, &connections, &context)
+                finishLocalClose(on: slot)
+            }
         }
         swap(&reply, &connections[slot].flow.outbox)
         connections.accountForOutbox(of: slot, &context)

@@ -31,7 +31,10 @@ extension ServerCore {
         swap(&reply, &connections[slot].flow.outbox)
         let isBlocked = connections[slot].flow.buffers.blocksRequests
         let isOverdue = !isBlocked && !connections[slot].flow.overdue.isEmpty
-        if isOverdue { answerOverdue(on: slot, reply: &reply) }
+        if isOverdue {
+            database.answerOverdue(on: slot, reply: &reply, &connections, &context)
+            finishLocalClose(on: slot)
+        }
         let consumed = receiveFrames(in: input.readableBytesSpan, on: slot, reply: &reply)
         swap(&reply, &connections[slot].flow.outbox)
         input.moveReaderIndex(forwardBy: consumed)
@@ -139,7 +142,7 @@ extension ServerCore {
                 database.answerRead(header, reader, on: slot, reply: &reply, &connections, &context)
                 context.statistics.readLatency.add(0)
             } else {
-                park(frame, code, on: slot)
+                database.park(frame, code, on: slot, &connections, &context)
             }
         case .keeperWrite, .keeperRead, .ofServers, .part, nil:
             // As Apache does, send this error ahead of any pending replies, and close the

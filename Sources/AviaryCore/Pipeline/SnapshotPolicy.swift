@@ -43,8 +43,8 @@ struct SnapshotPolicy: Sendable {
 
     /// The transactions since the last snapshot, and the transactions and bytes left until the
     /// next; bytes are nil if there is no size limit.
-    func due(nodes: Int) -> ServerCore.SnapshotDue {
-        ServerCore.SnapshotDue(
+    func due(nodes: Int) -> SnapshotDue {
+        SnapshotDue(
             transactions: transactions, isWriting: isWriting,
             transactionsLeft: max(0, threshold - transactions, nodes - operations),
             bytesLeft: sizeLimitBytes > 0 ? max(0, sizeThreshold - bytes) : nil)

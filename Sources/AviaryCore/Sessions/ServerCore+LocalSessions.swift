@@ -21,9 +21,13 @@ extension ServerCore {
             // The session ends in request order, after the replies to earlier requests.
             connections[slot].phase = .ending
             if connections[slot].flow.waiting.isEmpty {
-                localSessionClosed(header.xid, on: slot, reply: &reply)
+                connections[slot].writeReply(
+                    header.xid, tree.lastProcessedZxid, to: &reply, &context)
+                sessionEnded(connections[slot].session)
             } else {
-                park(reader.span(0..<reader.position + reader.remaining), code, on: slot)
+                database.park(
+                    reader.span(0..<reader.position + reader.remaining), code, on: slot,
+                    &connections, &context)
             }
             return false
         case .refuse(let error):
@@ -38,8 +42,8 @@ extension ServerCore {
         }
     }
 
-    mutating func localSessionClosed(_ xid: Int32, on slot: UInt32, reply: inout ByteBuffer) {
-        connections[slot].writeReply(xid, tree.lastProcessedZxid, to: &reply, &context)
-        sessionEnded(connections[slot].session)
+    /// Ends a local session if its closeSession was among the parked requests just answered.
+    mutating func finishLocalClose(on slot: UInt32) {
+        if connections[slot].end == .sessionOver { sessionEnded(connections[slot].session) }
     }
 }

@@ -2,17 +2,6 @@ package import AviaryWire
 
 /// The console's view of the tree, limited to what a client with these identities could read.
 extension ServerCore {
-    /// One node, with its owner and watchers.
-    package struct NodeView: Sendable {
-        package let data: [UInt8]?
-        package let stat: Stat
-        package let acl: [ACL]
-        /// The address of an ephemeral node's owner, if it is connected to this server.
-        package let owner: RemoteAddress?
-        /// The sessions on this server that have a watch on the node's path.
-        package let watchers: [SessionID]
-    }
-
     package func nodeView(
         at path: Path, for identities: [Identity]
     ) throws(ZooKeeperError) -> NodeView {
@@ -55,4 +44,15 @@ extension ServerCore {
         try database.access.check(tree.acl(of: id), .read, identities)
         return id
     }
+}
+
+/// One node, with its owner and watchers.
+package struct NodeView: Sendable {
+    package let data: [UInt8]?
+    package let stat: Stat
+    package let acl: [ACL]
+    /// The address of an ephemeral node's owner, if it is connected to this server.
+    package let owner: RemoteAddress?
+    /// The sessions on this server that have a watch on the node's path.
+    package let watchers: [SessionID]
 }

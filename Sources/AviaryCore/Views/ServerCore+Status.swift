@@ -4,18 +4,6 @@ package import Zab
 
 /// Status for administrators, copied out so that it can be formatted without the lock.
 extension ServerCore {
-    /// One client connection, as `cons` lists it.
-    package struct ConnectionView: Sendable {
-        package let remote: RemoteAddress
-        /// The session; `.none` before the handshake.
-        package let session: SessionID
-        package let timeoutMilliseconds: Int32
-        package let queued: Int
-        package let isEncrypted: Bool
-        package let identities: [Identity]
-        package let statistics: ConnectionStatistics
-    }
-
     package var connectionViews: [ConnectionView] {
         connections.all.map {
             ConnectionView(
@@ -24,16 +12,6 @@ extension ServerCore {
                 isEncrypted: $0.isEncrypted, identities: $0.identities,
                 statistics: $0.statistics)
         }
-    }
-
-    /// Progress towards the next snapshot.
-    package struct SnapshotDue: Sendable {
-        /// The transactions appended since the last snapshot, or since startup.
-        package let transactions: Int
-        package let isWriting: Bool
-        package let transactionsLeft: Int
-        /// The log bytes left until the next snapshot; nil if there is no size limit.
-        package let bytesLeft: Int?
     }
 
     package var snapshotDue: SnapshotDue { snapshotPolicy.due(nodes: tree.nodeCount) }
@@ -82,4 +60,26 @@ extension ServerCore {
     }
 
     package mutating func resetConnectionStatistics() { connections.resetStatistics() }
+}
+
+/// One client connection, as `cons` lists it.
+package struct ConnectionView: Sendable {
+    package let remote: RemoteAddress
+    /// The session; `.none` before the handshake.
+    package let session: SessionID
+    package let timeoutMilliseconds: Int32
+    package let queued: Int
+    package let isEncrypted: Bool
+    package let identities: [Identity]
+    package let statistics: ConnectionStatistics
+}
+
+/// Progress towards the next snapshot.
+package struct SnapshotDue: Sendable {
+    /// The transactions appended since the last snapshot, or since startup.
+    package let transactions: Int
+    package let isWriting: Bool
+    package let transactionsLeft: Int
+    /// The log bytes left until the next snapshot; nil if there is no size limit.
+    package let bytesLeft: Int?
 }

@@ -129,7 +129,7 @@ final class FourLetterWords: Sendable {
             + "\n"
     }
 
-    private static func line(_ view: ServerCore.ConnectionView, brief: Bool) -> String {
+    private static func line(_ view: ConnectionView, brief: Bool) -> String {
         let statistics = view.statistics
         // A connection that has sent a four letter word is no longer read.
         let isReading = view.session == .none && statistics.received > 0 ? 0 : 1

@@ -3,7 +3,7 @@ import DequeModule
 import NIOCore
 
 /// Answers the reads that have waited for an earlier write of their connection.
-extension ServerCore {
+extension Database {
     /// Large replies, keyed by request; the xid is omitted from both. Valid while the tree is
     /// unchanged.
     private typealias SharedReplies = [ArraySlice<UInt8>: ByteBuffer]
@@ -12,10 +12,14 @@ extension ServerCore {
     /// a request can be small but have a huge reply.
     private static let maximumParkedMultiReads = 8
 
-    mutating func park(_ frame: RawSpan, _ code: OpCode?, on slot: UInt32) {
-        var expected = expectedBytes(frame, on: slot)
+    mutating func park(
+        _ frame: RawSpan, _ code: OpCode?, on slot: UInt32, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    ) {
+        var expected = tree.expectedReplyBytes(frame, of: connections[slot].session)
         if code == .multiRead || code == .listWithStatAndData {
-            expected = max(expected, settings.maximumWaitingBytes / Self.maximumParkedMultiReads)
+            expected = max(
+                expected, context.settings.maximumWaitingBytes / Self.maximumParkedMultiReads)
         }
         connections.wait(.frame([UInt8](copying: frame), expected: expected), on: slot)
     }
@@ -23,7 +27,10 @@ extension ServerCore {
     /// Answers the queued requests up to the connection's next write. If the client is slow to read
     /// its replies, the requests are deferred, unless a write is queued behind them: a deferred
     /// read could wrongly observe that later write.
-    mutating func answerWaiting(on slot: UInt32, reply: inout ByteBuffer) {
+    mutating func answerWaiting(
+        on slot: UInt32, reply: inout ByteBuffer, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    ) {
         let mayDefer = connections[slot].flow.parkedCount == connections[slot].flow.waiting.count
         let workBefore = context.turnWork
         var shared = SharedReplies()
@@ -31,15 +38,20 @@ extension ServerCore {
             if case .inFlight = next { break }
             _ = connections.popWaiting(on: slot)
             let backlog = reply.readableBytes + connections[slot].flow.buffers.usage.total
-            if backlog < settings.maximumReplyBatchBytes, connections[slot].flow.overdue.isEmpty {
-                answer(parked: next, on: slot, reply: &reply)
+            if backlog < context.settings.maximumReplyBatchBytes,
+                connections[slot].flow.overdue.isEmpty
+            {
+                answer(parked: next, on: slot, reply: &reply, &connections, &context)
             } else if mayDefer {
                 connections[slot].flow.overdue.append(next)
-                connections.buffers.change(&connections.slots[Int(slot)].flow.buffers, at: now) {
+                connections.buffers.change(
+                    &connections.slots[Int(slot)].flow.buffers, at: context.now
+                ) {
                     $0.queued += next.cost
                 }
             } else {
-                answer(parked: next, sharing: &shared, on: slot, reply: &reply)
+                answer(
+                    parked: next, sharing: &shared, on: slot, reply: &reply, &connections, &context)
             }
         }
         connections[slot].flow.unchargedWork += context.turnWork - workBefore
@@ -47,15 +59,19 @@ extension ServerCore {
     }
 
     /// Answers one batch of the deferred requests.
-    mutating func answerOverdue(on slot: UInt32, reply: inout ByteBuffer) {
-        while reply.readableBytes < settings.maximumReplyBatchBytes,
+    mutating func answerOverdue(
+        on slot: UInt32, reply: inout ByteBuffer, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    ) {
+        while reply.readableBytes < context.settings.maximumReplyBatchBytes,
             connections[slot].phase != .closing,
             let next = connections[slot].flow.overdue.popFirst()
         {
-            connections.buffers.change(&connections.slots[Int(slot)].flow.buffers, at: now) {
+            connections.buffers.change(&connections.slots[Int(slot)].flow.buffers, at: context.now)
+            {
                 $0.queued -= next.cost
             }
-            answer(parked: next, on: slot, reply: &reply)
+            answer(parked: next, on: slot, reply: &reply, &connections, &context)
         }
         if connections[slot].flow.overdue.isEmpty { connections[slot].flow.overdue = [] }
     }
@@ -65,10 +81,10 @@ extension ServerCore {
     /// copies could take far more memory than expected.
     private mutating func answer(
         parked: ConnectionFlow.Waiting, sharing shared: inout SharedReplies, on slot: UInt32,
-        reply: inout ByteBuffer
+        reply: inout ByteBuffer, _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
         guard case .frame(let frame, _) = parked else {
-            return answer(parked: parked, on: slot, reply: &reply)
+            return answer(parked: parked, on: slot, reply: &reply, &connections, &context)
         }
         let (xid, request) = (frame.prefix(4), frame.dropFirst(4))
         var reader = JuteReader(frame.raw)
@@ -79,29 +95,30 @@ extension ServerCore {
             reply.writeInteger(Int32(xid.count + rest.readableBytes))
             reply.writeBytes(xid)
             connections.slots[Int(slot)].flow.buffers.append(
-                exchange(&reply, with: ByteBuffer()), &connections.buffers, at: now)
+                exchange(&reply, with: ByteBuffer()), &connections.buffers, at: context.now)
             connections.slots[Int(slot)].flow.buffers.append(
-                rest, isRepeat: true, &connections.buffers, at: now)
+                rest, isRepeat: true, &connections.buffers, at: context.now)
             let byteCount = Self.lengthAndXidBytes + rest.readableBytes
             connections[slot].countReply(tree.lastProcessedZxid, bytes: byteCount, &context)
-            return charge(replyBytes: byteCount, for: frame.raw, on: slot)
+            return charge(replyBytes: byteCount, for: frame.raw, on: slot, &connections, &context)
         }
         let start = reply.writerIndex + Self.lengthAndXidBytes
-        answer(parked: parked, on: slot, reply: &reply)
-        guard reply.readableBytes >= settings.outboxPieceBytes else { return }
+        answer(parked: parked, on: slot, reply: &reply, &connections, &context)
+        guard reply.readableBytes >= context.settings.outboxPieceBytes else { return }
         let length = reply.writerIndex - start
-        if length >= settings.outboxPieceBytes, code?.setsWatches == false {
+        if length >= context.settings.outboxPieceBytes, code?.setsWatches == false {
             shared[request] = reply.getSlice(at: start, length: length)
         }
         connections.slots[Int(slot)].flow.buffers.append(
-            exchange(&reply, with: ByteBuffer()), &connections.buffers, at: now)
+            exchange(&reply, with: ByteBuffer()), &connections.buffers, at: context.now)
         connections.enforceCeiling(&context)
     }
 
     private static let lengthAndXidBytes = 8
 
     private mutating func answer(
-        parked: ConnectionFlow.Waiting, on slot: UInt32, reply: inout ByteBuffer
+        parked: ConnectionFlow.Waiting, on slot: UInt32, reply: inout ByteBuffer,
+        _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
         switch parked {
         case .inFlight: preconditionFailure("a write is answered when it is committed")
@@ -114,22 +131,30 @@ extension ServerCore {
             do throws(WireError) {
                 let header = try RequestHeader(from: &reader)
                 if header.type == OpCode.closeSession.rawValue {
-                    localSessionClosed(header.xid, on: slot, reply: &reply)
+                    connections[slot].writeReply(
+                        header.xid, tree.lastProcessedZxid, to: &reply, &context)
+                    connections.close(slot, .sessionOver, &context)
                 } else {
-                    database.answerRead(
+                    answerRead(
                         header, reader, on: slot, reply: &reply, &connections, &context)
                 }
             } catch {
                 connections.close(slot, .malformed(error), &context)
             }
-            charge(replyBytes: reply.writerIndex - start, for: frame.raw, on: slot)
+            charge(
+                replyBytes: reply.writerIndex - start, for: frame.raw, on: slot, &connections,
+                &context)
         }
     }
 
-    private mutating func charge(replyBytes: Int, for frame: RawSpan, on slot: UInt32) {
+    private mutating func charge(
+        replyBytes: Int, for frame: RawSpan, on slot: UInt32, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    ) {
         context.turnWork += replyBytes / StepContext.bytesPerWork
         if connections.tenants.isEmpty { return }
         connections.tenants.charge(
-            replyBytes, to: connections.tenants.payers(of: frame, on: connections[slot]), at: now)
+            replyBytes, to: connections.tenants.payers(of: frame, on: connections[slot]),
+            at: context.now)
     }
 }
