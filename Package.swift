@@ -149,7 +149,8 @@ let package = Package(
         .target(
             name: "AviaryStorage",
             dependencies: [
-                "AviaryCore", "AviaryText", "AviaryWire", "Zab", "CChecksums", "CZlib", nioCore,
+                "AviaryCore", "AviaryText", "AviaryWire", "Zab", "CChecksums", "CZlib", deque,
+                nioCore,
             ],
             swiftSettings: hot),
         .target(name: "AviaryText", dependencies: ["AviaryWire"], swiftSettings: strict),

@@ -10,19 +10,6 @@ import Zab
 /// The disk operations of an ensemble member. A standalone server uses only one of them: installing
 /// a snapshot.
 extension DiskThreads {
-    /// Appends the first transaction of an epoch.
-    ///
-    /// - Returns: false if the server stops, or the failure is permanent.
-    func enterEpoch(with first: Proposal, _ batch: inout Batch, _ driver: ServerDriver) -> Bool {
-        let isReady = persist(driver) { log throws(StorageError) in
-            try member.withLock { member throws(StorageError) in
-                try member?.enterEpoch(of: first.zxid, &log)
-            }
-        }
-        if isReady { log.withLock { batch.append(first, to: &$0) } }
-        return isReady
-    }
-
     /// Executes one disk operation. An error leaves the disk's state unknown, so it is not retried.
     func carryOut(_ order: StepEffects.Disk, _ driver: ServerDriver) -> Bool {
         if order.cancelsSnapshots { cancelSnapshots() }

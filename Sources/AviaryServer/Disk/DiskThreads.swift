@@ -111,92 +111,55 @@ final class DiskThreads: Sendable {
 
     /// Group commit: writes everything queued with one sync, notifies the core, and repeats.
     private func carryOutOrders(of driver: ServerDriver) {
+        var executor = DiskExecutor()
         while let (lists, waitingSince) = driver.takeDiskOrders() {
-            var batch = Batch(waitingSince: waitingSince, takenAt: Clock.now.monotonicMilliseconds)
-            guard lists.allSatisfy({ carryOut($0, in: &batch, driver) }), flush(&batch, driver)
-            else {
-                return
+            let times = BatchTimes(
+                waitingSince: waitingSince, takenAt: Clock.now.monotonicMilliseconds)
+            for list in lists { executor.enqueue(list) }
+            while let step = log.withLock({ executor.next(appendingTo: &$0) }) {
+                guard carryOut(step, times, driver) else { return }
+                executor.finished(step)
             }
         }
     }
 
-    /// - Returns: false if the server stops, or the failure is permanent.
-    private func carryOut(
-        _ orders: [StepEffects.Disk], in batch: inout Batch, _ driver: ServerDriver
-    ) -> Bool {
-        var next = 0
-        while true {
-            append(orders, &next, &batch)
-            if next == orders.count { return true }
-            let order = orders[next]
-            next += 1
-            switch order {
-            case .append(let first):
-                guard flush(&batch, driver), enterEpoch(with: first, &batch, driver) else {
-                    return false
-                }
-            case .rollLog: persist(driver) { log throws(StorageError) in try log.roll() }
-            case .writeSnapshot(let snapshot):
-                // Flush first: the tree may be ahead of the log, but a snapshot on disk must not
-                // contain transactions that are not yet logged.
-                guard flush(&batch, driver) else { return false }
-                write(snapshot, driver)
-            case .noteCommitted(let zxid): note(committed: zxid)
-            case .quarantine, .finishRecovery, .saveEpochs, .saveSummary, .saveLeaderVoters,
-                .saveMembership,
-                .noteEnsembleExists, .truncate, .installSnapshot:
-                guard flush(&batch, driver), carryOut(order, driver) else { return false }
-            }
-        }
-    }
-
-    /// Appends the entries from `next` until another kind of operation or a new epoch, taking the
-    /// log's lock once.
-    private func append(
-        _ orders: [StepEffects.Disk], _ next: inout Int, _ batch: inout Batch
-    ) {
-        log.withLock { log in
-            while next < orders.count, case .append(let proposal) = orders[next],
-                proposal.zxid.epoch == log.lastZxid.epoch
-            {
-                batch.append(proposal, to: &log)
-                next += 1
-            }
-        }
-    }
-
-    /// The entries that have been appended but not yet fsynced.
-    struct Batch {
-        /// When the batch was queued, in monotonic milliseconds.
+    /// When a batch of effects was queued and taken, in monotonic milliseconds.
+    private struct BatchTimes {
         let waitingSince: Int64
         let takenAt: Int64
-        var last: Zxid?
-        var count = 0
-
-        mutating func append(_ proposal: Proposal, to log: inout TransactionLog<PosixFiles>) {
-            log.append(zxid: proposal.zxid, payload: proposal.bytes.readableBytesSpan)
-            last = proposal.zxid
-            count += 1
-        }
     }
 
     /// - Returns: false if the server stops, or the failure is permanent.
-    private func flush(_ batch: inout Batch, _ driver: ServerDriver) -> Bool {
-        let start = Clock.now.monotonicMilliseconds
-        guard persist(driver, { log throws(StorageError) in try log.flush() }) else { return false }
-        if let last = batch.last {
-            measure(batch, flushedFrom: start, to: Clock.now.monotonicMilliseconds)
+    private func carryOut(_ step: DiskExecutor.Step, _ times: BatchTimes, _ driver: ServerDriver)
+        -> Bool
+    {
+        switch step {
+        case .sync(let last, let count):
+            let start = Clock.now.monotonicMilliseconds
+            guard persist(driver, { log throws(StorageError) in try log.flush() }) else {
+                return false
+            }
+            measure(times, count: count, flushedFrom: start, to: Clock.now.monotonicMilliseconds)
             driver.persisted(last)
+        case .enterEpoch(let zxid):
+            return persist(driver) { log throws(StorageError) in
+                try member.withLock { member throws(StorageError) in
+                    try member?.enterEpoch(of: zxid, &log)
+                }
+            }
+        case .perform(.rollLog):
+            return persist(driver) { log throws(StorageError) in try log.roll() }
+        case .perform(.writeSnapshot(let snapshot)): write(snapshot, driver)
+        case .perform(.noteCommitted(let zxid)): note(committed: zxid)
+        case .perform(let order): return carryOut(order, driver)
         }
-        batch = Batch(waitingSince: batch.waitingSince, takenAt: batch.takenAt)
         return true
     }
 
     /// Retries a log operation until it succeeds. Appended entries are kept meanwhile.
     ///
     /// - Returns: false if the server stops, or the failure is permanent.
-    @discardableResult
-    func persist(
+    private func persist(
         _ driver: ServerDriver,
         _ body: (inout TransactionLog<PosixFiles>) throws(StorageError) -> Void
     ) -> Bool {
@@ -256,14 +219,14 @@ final class DiskThreads: Sendable {
         }
     }
 
-    private func measure(_ batch: Batch, flushedFrom start: Int64, to end: Int64) {
+    private func measure(_ batch: BatchTimes, count: Int, flushedFrom start: Int64, to end: Int64) {
         let milliseconds = end - start
         measured.withLock { measured in
             measured.syncTimes.add(milliseconds)
             if milliseconds > slowSyncMilliseconds { measured.slowSyncs += 1 }
-            measured.batchSizes.add(Int64(batch.count))
-            measured.log.count += batch.count
-            measured.log.sizes.add(Int64(batch.count))
+            measured.batchSizes.add(Int64(count))
+            measured.log.count += count
+            measured.log.sizes.add(Int64(count))
             measured.log.waits.add(batch.takenAt - batch.waitingSince)
             measured.log.flushes.add(milliseconds)
             measured.log.waitsAndFlushes.add(end - batch.waitingSince)

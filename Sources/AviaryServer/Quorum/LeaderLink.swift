@@ -55,8 +55,8 @@ final class LeaderLink: ChannelDuplexHandler {
 
     /// Queues a message for the next `flush`.
     func queue(_ write: (inout ByteBuffer) -> Void) {
-        writer.append(write)
-        if writer.queuedByteCount > settings.maximumQueuedBytes {
+        writer.queue.append(write)
+        if writer.queue.byteCount > settings.maximumQueuedBytes {
             fail("it is not reading; the send queue is full")
         }
     }

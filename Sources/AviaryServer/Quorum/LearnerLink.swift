@@ -1,5 +1,6 @@
 import AviaryConfiguration
 import AviaryCore
+import AviaryStorage
 import AviarySystem
 package import AviaryWire
 import Logging
@@ -74,8 +75,9 @@ final class LearnerLink: ChannelInboundHandler {
         guard let server, isIntroduced else { return nil }
         return LearnerTraffic(
             learner: server, remote: remote, since: since, received: received.all,
-            requests: received.requests, sent: writer.messages.all - writer.messages.queued,
-            queued: writer.messages.queued, queuedByteCount: writer.queuedByteCount)
+            requests: received.requests,
+            sent: writer.queue.messages.all - writer.queue.messages.queued,
+            queued: writer.queue.messages.queued, queuedByteCount: writer.queue.byteCount)
     }
 
     func park(for limit: TimeAmount) {
@@ -99,7 +101,7 @@ final class LearnerLink: ChannelInboundHandler {
 
     /// Queues a message for the next `flush`.
     func queue(_ write: (inout ByteBuffer) -> Void) {
-        writer.append(write)
+        writer.queue.append(write)
         checkQueue()
     }
 
@@ -107,23 +109,23 @@ final class LearnerLink: ChannelInboundHandler {
     ///
     /// - Parameter count: the number of messages in `bytes`.
     func queue(_ bytes: ByteBuffer, of count: Int) {
-        writer.append(bytes, of: count)
+        writer.queue.append(bytes, of: count)
         checkQueue()
     }
 
     private func checkQueue() {
-        if writer.queuedByteCount > maximumQueuedBytes {
+        if writer.queue.byteCount > maximumQueuedBytes {
             fail("it is not reading; the send queue is full")
         }
     }
 
     func queue(_ snapshot: TreeSnapshot) {
-        writer.append(snapshot)
+        writer.queue.append(snapshot)
     }
 
     func awaitDrain() {
         logCursor.isStreaming = true
-        writer.appendMark()
+        writer.queue.appendMark()
     }
 
     func flush() {

@@ -306,7 +306,7 @@ extension Simulator {
         return members.allSatisfy { member in
             member.server.map { server in
                 checker.replicas[member.index].tree == checker.history.end
-                    && server.orders.isEmpty
+                    && !server.isDiskBusy
             } ?? false
         }
     }

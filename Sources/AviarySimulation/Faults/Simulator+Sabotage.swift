@@ -43,7 +43,9 @@ extension Simulator {
     ///
     /// - Returns: always false, so the write is retried.
     func passesOver(_ server: LiveServer) -> Bool {
-        guard sabotage == .ignoresWriteErrors, let zxid = server.unflushed else { return false }
+        guard sabotage == .ignoresWriteErrors, let zxid = server.executor.unsynced?.last else {
+            return false
+        }
         if zxid > server.acknowledged {
             server.acknowledged = zxid
             report(.persisted(zxid), to: server)

@@ -80,6 +80,11 @@ final class SimulatedMember {
         }
     }
 
+    func noteInBatch(_ proposal: Proposal) {
+        var reader = JuteReader(proposal.bytes.readableBytesSpan)
+        batchTimes.append((try? TxnHeader(from: &reader))?.time ?? 0)
+    }
+
     func losePower() { for disk in disks { disk.crash() } }
 
     /// - Parameter operations: how many disk operations succeed before the power fails; nil means
@@ -130,8 +135,7 @@ final class LiveServer {
     var store: SnapshotStore<SimulatedFiles>
     var orders: Deque<StepEffects.Disk> = []
     var isDiskBusy = false
-    /// The last zxid that was appended but not flushed.
-    var unflushed: Zxid?
+    var executor = DiskExecutor()
     /// The last zxid that was acknowledged. Used to inject bugs; see `Sabotage`.
     var acknowledged = Zxid.zero
     var isStalled = false

@@ -38,7 +38,7 @@ extension Simulator {
             server.isStalled = true
             report(.stalled(true), to: server)
         }
-        server.isDiskBusy = !isDone || !server.orders.isEmpty
+        server.isDiskBusy = !isDone || !server.orders.isEmpty || !server.executor.isIdle
         if server.isDiskBusy {
             let delay = diskDelay(of: server) + (isDone ? 0 : knobs.tick / 4)
             schedule(.disk(server.member, life: server.life), in: delay)
@@ -49,14 +49,18 @@ extension Simulator {
     @discardableResult
     func writeOrders(_ server: LiveServer, limit: Int) -> Bool {
         do throws(StorageError) {
-            var left = limit
-            while left > 0, let order = server.orders.first {
-                left -= 1
-                if !isGathered(order), server.unflushed != nil { break }
-                try write(order, server)
-                server.orders.removeFirst()
+            let member = members[server.member]
+            let batch = Array(server.orders.prefix(limit))
+            server.orders.removeFirst(batch.count)
+            server.executor.enqueue(batch)
+            while let step = server.executor.next(
+                appendingTo: &server.log, appended: member.noteInBatch)
+            {
+                try perform(step, server)
+                server.executor.finished(step)
+                // A sync takes time, so a crash can come between it and the next step.
+                if case .sync = step { break }
             }
-            try flush(server)
             return true
         } catch {
             if error.code == .failed { return passesOver(server) }
@@ -65,41 +69,27 @@ extension Simulator {
         }
     }
 
-    /// Whether an operation can share a sync with others.
-    private func isGathered(_ order: StepEffects.Disk) -> Bool {
-        switch order {
-        case .append, .rollLog, .writeSnapshot, .noteCommitted: true
-        case .quarantine, .finishRecovery, .saveEpochs, .saveSummary, .saveLeaderVoters,
-            .saveMembership, .truncate,
-            .installSnapshot, .noteEnsembleExists:
-            false
+    private func perform(_ step: DiskExecutor.Step, _ server: LiveServer) throws(StorageError) {
+        switch step {
+        case .sync(let zxid, _):
+            try server.log.flush()
+            members[server.member].batchTimes.removeAll(keepingCapacity: true)
+            checker.persisted(upTo: zxid, by: server.member)
+            if zxid > server.acknowledged { report(.persisted(zxid), to: server) }
+        case .enterEpoch(let zxid):
+            var files = SimulatedFiles(disk: members[server.member].disk)
+            try server.log.enterEpoch(of: zxid, announcingIn: &files)
+        case .perform(let order): try write(order, server)
         }
-    }
-
-    private func flush(_ server: LiveServer) throws(StorageError) {
-        try server.log.flush()
-        guard let zxid = server.unflushed else { return }
-        server.unflushed = nil
-        members[server.member].batchTimes.removeAll(keepingCapacity: true)
-        checker.persisted(upTo: zxid, by: server.member)
-        if zxid > server.acknowledged { report(.persisted(zxid), to: server) }
     }
 
     private func write(_ order: StepEffects.Disk, _ server: LiveServer) throws(StorageError) {
         var files = SimulatedFiles(disk: members[server.member].disk)
         if order.cancelsSnapshots { cancelSnapshots(of: server) }
         switch order {
-        case .append(let proposal):
-            try server.log.enterEpoch(of: proposal.zxid, announcingIn: &files)
-            server.log.append(
-                zxid: proposal.zxid, payload: proposal.bytes.readableBytesSpan)
-            server.unflushed = proposal.zxid
-            var reader = JuteReader(proposal.bytes.readableBytesSpan)
-            members[server.member].batchTimes.append((try? TxnHeader(from: &reader))?.time ?? 0)
+        case .append: preconditionFailure("the executor appends entries itself")
         case .rollLog: try server.log.roll()
-        case .writeSnapshot(let snapshot):
-            try flush(server)
-            begin(snapshot, server)
+        case .writeSnapshot(let snapshot): begin(snapshot, server)
         case .quarantine: _ = try server.state.quarantine(in: &server.store)
         case .noteEnsembleExists: try RecoveringFile.noteEnsembleExists(in: &files)
         case .finishRecovery:

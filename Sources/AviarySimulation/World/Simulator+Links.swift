@@ -28,7 +28,8 @@ extension Simulator {
             guard let wire = learner(link, of: server) else { return }
             wire.isStreaming = true
             if sabotage == .ignoresBackpressure { return report(.drained(link), to: server) }
-            awaitDrain(of: wire)
+            wire.pipes[Wire.Side.initiator.rawValue].queue.appendMark()
+            flushQueue(of: wire, from: .acceptor)
         case .disconnectLearner(let link):
             guard let wire = learner(link, of: server) else { return }
             server.learners.removeAll { $0 === wire }
@@ -164,13 +165,9 @@ extension Simulator {
         wire.sentTree = checker.ledger.last(of: log, upTo: zxid)
         var bytes = ByteBuffer()
         LeaderMessage.snap(zxid).write(to: &bytes)
-        var writer = SnapshotStreamWriter(snapshot)
-        var goesOn = true
-        while goesOn {
-            goesOn = writer.writeNext(to: &bytes, atLeast: knobs.snapshotPieceBytes)
-            send(bytes, from: .acceptor, on: wire)
-            bytes.clear()
-        }
+        enqueue(bytes, from: .acceptor, on: wire)
+        wire.pipes[Wire.Side.initiator.rawValue].queue.append(snapshot)
+        flushQueue(of: wire, from: .acceptor)
         for message in repeated { send(message, on: wire, of: server) }
     }
 
@@ -319,10 +316,9 @@ extension Simulator {
     /// Sends a message, and closes the link if its send queue overflows. A snapshot does not count,
     /// because it is serialized as the link drains.
     private func enqueue(_ bytes: ByteBuffer, from side: Wire.Side, on wire: Wire) {
-        send(bytes, from: side, on: wire)
-        guard knobs.linkBytesPerSecond > 0 else { return }
-        let queued = wire.pipes[side.other.rawValue].noteQueued(bytes.readableBytes, at: now)
-        guard queued > knobs.linkQueueBytes else { return }
+        wire.pipes[side.other.rawValue].queue.append(bytes, of: 1)
+        flushQueue(of: wire, from: side)
+        guard wire.pipes[side.other.rawValue].queue.byteCount > knobs.linkQueueBytes else { return }
         note("the send queue of \(Knobs.id(of: wire[side].node)) is full")
         breakOff(wire, within: Int64(knobs.linkDelay))
     }

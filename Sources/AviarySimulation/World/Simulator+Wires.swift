@@ -1,4 +1,5 @@
 import AviaryCore
+import AviaryStorage
 import AviaryWire
 import DequeModule
 import NIOCore
@@ -13,6 +14,8 @@ extension Simulator {
         let wire = Wire(
             id: wireCount, purpose: purpose, from: Wire.End(node: node, life: life),
             to: Wire.End(node: member, life: 0), at: now)
+        wire.pipes[Wire.Side.initiator.rawValue].queue = SendQueue(
+            pieceBytes: knobs.snapshotPieceBytes)
         schedule(.opened(wire), in: upTo(Int64(2 * knobs.linkDelay)))
         return wire
     }
@@ -100,10 +103,25 @@ extension Simulator {
         put(segment, toward: side.other, of: wire, at: arrival)
     }
 
-    /// Schedules the `drained` event. Simulated sockets have no buffer, so a link is drained when
-    /// its last byte arrives.
-    func awaitDrain(of wire: Wire) {
-        put(.drained, toward: .initiator, of: wire, at: now)
+    /// Writes the queue of a quorum link. A narrow link's socket has no buffer, so it accepts a
+    /// write when its last byte arrives.
+    func flushQueue(of wire: Wire, from side: Wire.Side) {
+        let pipe = side.other.rawValue
+        while !wire[side].isGone, case let isWritable = wire.pipes[pipe].unacceptedCount < 2,
+            let output = wire.pipes[pipe].queue.next(isWritable: isWritable)
+        {
+            guard case .write(let bytes, let receipt) = output else {
+                put(.drained, toward: side.other, of: wire, at: now)
+                continue
+            }
+            send(bytes, from: side, on: wire)
+            if knobs.linkBytesPerSecond == 0 {
+                wire.pipes[pipe].queue.accepted(receipt)
+            } else {
+                wire.pipes[pipe].unacceptedCount += 1
+                put(.accepted(receipt), toward: side.other, of: wire, at: now)
+            }
+        }
     }
 
     private func portBlockEnd(_ wire: Wire) -> Int64 {
@@ -158,6 +176,12 @@ extension Simulator {
             if let server = live(wire[.acceptor].node, wire[.acceptor].life) {
                 report(.drained(wire.leaderLink), to: server)
             }
+        case .accepted(let receipt):
+            wire.pipes[side.rawValue].segments.removeFirst()
+            wire.pipes[side.rawValue].queue.accepted(receipt)
+            wire.pipes[side.rawValue].unacceptedCount -= 1
+            flushQueue(of: wire, from: side.other)
+            scheduleArrival(wire, side)
         case .bytes:
             takeBytes(wire, side)
             scheduleArrival(wire, side)

@@ -32,6 +32,8 @@ final class Wire {
         case bytes(ByteBuffer)
         /// A marker that notifies the sender once all earlier segments have been delivered.
         case drained
+        /// Like `drained`, for one write of the sender's queue.
+        case accepted(SendQueue.Receipt)
         /// The other side has closed, or has crashed.
         case end
     }
@@ -45,18 +47,9 @@ final class Wire {
         var isScheduled = false
         /// The reader is busy, and its next read will include whatever arrives meanwhile.
         var isReaderBusy = false
-        /// The size of each message in the sender's queue, and the time at which it leaves the
-        /// queue.
-        private var queued: Deque<(byteCount: Int, until: Int64)> = []
-
-        /// Records the message that was just sent.
-        ///
-        /// - Returns: the bytes in the sender's queue.
-        mutating func noteQueued(_ byteCount: Int, at now: Int64) -> Int {
-            while let first = queued.first, first.until <= now { queued.removeFirst() }
-            queued.append((byteCount, lastArrival))
-            return queued.reduce(0) { $0 + $1.byteCount }
-        }
+        /// On a quorum link: the sender's queue, and its writes that have not arrived yet.
+        var queue = SendQueue()
+        var unacceptedCount = 0
     }
 
     /// The state of one end of the connection.
