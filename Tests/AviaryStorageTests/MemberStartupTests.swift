@@ -99,6 +99,19 @@ struct MemberStartupTests {
         #expect(sawPartialData)
     }
 
+    @Test(arguments: [(1, LogSummary.Standing.complete), (2, .damaged)])
+    func `a log without the history of its current epoch is damaged`(
+        current: Int64, standing: LogSummary.Standing
+    ) throws {
+        try follow(start())
+        var files = SimulatedFiles(disk: disk)
+        var summary = try #require(try LineageFile.load(last: .zero, in: files))
+        summary.lineage.append(Lineage.Epoch(number: 2, nonce: 56, base: Zxid(epoch: 1).next))
+        try LineageFile.save(summary, in: &files)
+        try EpochFiles.save(accepted: 2, current: current, in: &files)
+        #expect(try start().recovered.condition.standing == standing)
+    }
+
     @Test func `a member that has lost its lineage is recovering, and keeps its log`() throws {
         try follow(start())
         var files = SimulatedFiles(disk: disk)

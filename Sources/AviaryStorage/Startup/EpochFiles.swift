@@ -98,6 +98,24 @@ package enum EpochFiles {
         )
     }
 
+    /// A member enters an epoch with its leader's whole log, and only a later leader truncates that.
+    ///
+    /// - Throws: `missing` if the log is shorter now. It would outrank logs that have the rest.
+    static func checkLog(
+        endingAt last: Zxid, _ epochs: Epochs, _ summary: LogSummary?, in directory: String
+    )
+        throws(StorageError)
+    {
+        guard epochs.accepted == epochs.current, let entered = summary?.lineage.epochs.last,
+            entered.number == epochs.current, entered.nonce != 0, entered.base.counter > 0,
+            last < entered.base
+        else { return }
+        throw StorageError(
+            .missing,
+            "the logs of \(directory) end at \(last), but it entered epoch \(entered.number) with \(entered.base); "
+                + "check that dataLogDir is right and its disk mounted")
+    }
+
     /// Throws if a member's directory has lost an epoch file. Missing files are fine for a
     /// standalone server that becomes a member, or for a copy of another server's logs and
     /// snapshots.

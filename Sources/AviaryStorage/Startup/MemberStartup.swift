@@ -145,6 +145,8 @@ package struct MemberStartup: Sendable {
         let last = tree.lastProcessedZxid
         let epochs = try EpochFiles.load(last: last, in: files)
         try EpochFiles.check(epochs, against: recovery.settings.summary, in: files.directory)
+        try EpochFiles.checkLog(
+            endingAt: last, epochs, recovery.settings.summary, in: files.directory)
         recovered.lastZxid = recovery.isUninitialized ? .none : last
         (recovered.acceptedEpoch, recovered.currentEpoch) = (epochs.accepted, epochs.current)
         recovered.floor = recovery.floor
