@@ -49,8 +49,9 @@ final class LoadedCore {
     /// What a socket read has brought is answered, and what the disk is told is done.
     func receive(_ bytes: ByteBuffer, from client: Int = 0) {
         var input = bytes
+        let expected = core.statistics.bytesReceived + input.readableBytes
         core.receive(&input, on: clients[client], at: now, into: &effects)
-        precondition(input.readableBytes == 0, "all requests are taken at once")
+        precondition(core.statistics.bytesReceived == expected, "all requests are taken at once")
         carry()
     }
 

@@ -104,7 +104,6 @@ package struct ServerCore: ~Copyable, Sendable {
     @inline(__always)
     mutating func leave(_ output: inout StepEffects) {
         shrinkListings()
-        connections.submittedCount = pipeline.count + forwarded.count
         swap(&context.effects, &output)
     }
 
@@ -228,7 +227,6 @@ package struct ServerCore: ~Copyable, Sendable {
         database.removeWatches(watched, ofDeparted: slot, &connections, &context)
         // Source: NIOServerCnxn.handleFailedRead, ZooKeeper 3.9.5.
         if byClient && former.end == nil { context.statistics.connectionsDropped += 1 }
-        connections.releaseHeld(&context)
         return former
     }
 }

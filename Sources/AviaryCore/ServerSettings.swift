@@ -47,6 +47,8 @@ package struct ServerSettings: Hashable, Sendable {
     /// Maximum bytes of one connection's pending requests and their expected replies; above it,
     /// the connection is not read.
     package var maximumWaitingBytes = 8 << 20
+    /// The same for the expected replies of all connections, which one commit may have to produce.
+    package var maximumParkedReplyBytes = 128 << 20
     /// `memoryLimit`, from which the `MemoryBudget` is derived; 0 if the driver supplies the limit.
     package var memoryLimitBytes = 0
     /// `refuseGrowthWhenFull`.
@@ -62,7 +64,7 @@ package struct ServerSettings: Hashable, Sendable {
     package var learnerWindowBytes = 4 << 20
     /// Maximum reply bytes that one socket read may produce, since small requests can have large
     /// replies. Further requests wait until those replies are sent.
-    package var maximumReplyBatchBytes = 1 << 20
+    package var maximumReplyBatchBytes = 256 << 10
     /// Maximum work that one socket read may cause before other connections get a turn, in units of
     /// about 100 ns.
     package var maximumTurnWork = 5000
@@ -75,9 +77,9 @@ package struct ServerSettings: Hashable, Sendable {
     /// memory budget. It is just below a power of two, because buffers round their capacity up to a
     /// power of two.
     package var outboxPieceBytes = 60 << 10
-    /// How long a client may leave its replies unread before it is disconnected, if memory is
-    /// short.
-    package var stalledReaderMilliseconds: Int64 = 2000
+    /// How long a client may leave its replies unread, or a large frame unfinished, before it is
+    /// disconnected. This applies only if memory is short, or its connection is closing anyway.
+    package var stallMilliseconds: Int64 = 5000
     /// Maximum entries in one ACL; a longer one is invalid.
     package var maximumACLEntries = 1024
     /// Maximum size of a transaction in the log, including header and digest. A request that would

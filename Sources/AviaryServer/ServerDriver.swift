@@ -114,14 +114,14 @@ final class ServerDriver: Sendable {
     /// Passes the bytes of a socket read to the core.
     ///
     /// - Returns: the outbox to send immediately, and the work spent on the input.
-    func receive(_ input: inout ByteBuffer, on id: ConnectionID, hasNewInput: Bool = true) -> (
+    func receive(_ input: inout ByteBuffer, on id: ConnectionID, takesTurn: Bool = true) -> (
         outbox: Outbox, work: Int
     ) {
         var wakeUps = WakeUps()
         let turn = state.withLock { state in
             let now = Clock.now
             state.core.receive(
-                &input, on: id, hasNewInput: hasNewInput, at: now, into: &state.effects)
+                &input, on: id, takesTurn: takesTurn, at: now, into: &state.effects)
             let outbox = state.core.takeOutbox(of: id, at: now)
             file(&state, &wakeUps)
             return (outbox: outbox, work: state.core.turnWork)
@@ -130,14 +130,12 @@ final class ServerDriver: Sendable {
         return turn
     }
 
-    /// The outbox of a connection that has become writable again.
-    func takeOutbox(of id: ConnectionID) -> Outbox {
-        state.withLock { $0.core.takeOutbox(of: id, at: Clock.now) }
-    }
-
     /// See `ServerCore.report`.
-    func report(_ report: BacklogReport, of id: ConnectionID) -> Int? {
-        enter { core, effects, now in core.report(report, of: id, at: now, into: &effects) }
+    func report(_ report: BacklogReport, of id: ConnectionID) -> Outbox {
+        enter { core, effects, now in
+            core.report(report, of: id, at: now, into: &effects)
+            return core.takeOutbox(of: id, at: now)
+        }
     }
 
     /// Runs `body` on an event loop, unless the server has stopped. For use by threads that may
@@ -452,24 +450,20 @@ final class ServerDriver: Sendable {
         if wasIdle { disk.wake(self) }
     }
 
-    /// Sends the listed outboxes, all taken under one lock acquisition. If a client is unwritable,
-    /// its outbox stays in the core, and its backlog is reported to the core instead. Call on the
-    /// loop.
+    /// Sends the listed outboxes, all taken under one lock acquisition. Call on the loop.
     private func emptyOutboxes(ofLoop loop: Int) {
-        let clients = clients[loop].value
+        var wakeUps = WakeUps()
         let outboxes = state.withLock { state in
-            var listed: [ConnectionID] = []
-            swap(&listed, &state.listed[loop])
             let now = Clock.now
-            return listed.compactMap { id -> (ConnectionID, Outbox?)? in
-                guard state.core.isListed(id) else { return nil }
-                let takes = clients.isWritable(id) || state.core.discardsBacklog(id)
-                return (id, takes ? state.core.takeOutbox(of: id, at: now) : nil)
+            // A connection that begins to wait for memory needs the timer.
+            defer { file(&state, &wakeUps) }
+            return exchange(&state.listed[loop], with: []).compactMap { id in
+                state.core.isListed(id) ? (id, state.core.takeOutbox(of: id, at: now)) : nil
             }
         }
-        for (id, outbox) in outboxes {
-            if let outbox { clients.send(outbox, to: id) } else { clients.refresh(id) }
-        }
+        carryOut(wakeUps)
+        let clients = clients[loop].value
+        for (id, outbox) in outboxes { clients.send(outbox, to: id) }
     }
 
     // MARK: The timer

@@ -78,6 +78,7 @@ package final class Simulator {
                 var limits = SeededRandom(seed: seed &* 31)
                 knobs.drawLimits(&limits)
                 knobs.drawSite(&limits)
+                knobs.drawBudgets(&limits)
                 knobs.keeperExtensions = seed >= Knobs.firstSeedWithExtensions && seed % 2 == 0
             }
         }
@@ -216,6 +217,7 @@ package final class Simulator {
         case .outbox(let connection, let index, let life):
             if let server = live(index, life) { emptyOutbox(of: connection, server) }
         case .arriveMore(let wire): takeMore(wire)
+        case .writable(let wire): becameWritable(wire)
         case .client(let index): act(clients[index])
         case .injectFault: injectRandomFault()
         case .scripted(let number): carryOut(script[number].fault)

@@ -79,10 +79,12 @@ final class CountedCore {
         var input = bytes
         var effects = StepEffects()
         effects.disk.reserveCapacity(2000)
+        let taken = core.statistics.bytesReceived
         let before = aviary_allocation_count()
         core.receive(&input, on: client, at: now, into: &effects)
         let allocations = aviary_allocation_count() - before
-        precondition(input.readableBytes == 0, "all frames were taken")
+        precondition(
+            core.statistics.bytesReceived == taken + bytes.readableBytes, "all frames were taken")
         for case .append(let proposal) in effects.disk {
             core.step(.persisted(proposal.zxid), at: now, into: &effects)
         }

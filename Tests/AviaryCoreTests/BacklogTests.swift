@@ -10,9 +10,11 @@ import Testing
 struct BacklogTests {
     private let harness = CoreHarness {
         ($0.maximumBufferBytes, $0.maximumReplyBatchBytes) = (400_000, 20_000)
-        $0.outboxPieceBytes = 5000
+        ($0.outboxPieceBytes, $0.stallMilliseconds) = (5000, 2000)
     }
     private let value = String(repeating: "x", count: 10_000)
+    /// Larger than any connection's share.
+    private let largeValue = String(repeating: "x", count: 60_000)
 
     /// The node grows, so the reads are admitted as small ones.
     private func readBehindAWrite(_ client: TestClient) {
@@ -131,7 +133,7 @@ struct BacklogTests {
             client.send(.getData) { $0.writeRead("/a", watch: false) }
         }
         harness.persist()
-        #expect(harness.core.bufferedBytes < 200_000)
+        #expect(harness.core.bufferedBytes < 400_000)
         for client in clients {
             #expect(client.replies().map(\.error) == [0, 0] && !client.isClosed)
         }
@@ -139,18 +141,18 @@ struct BacklogTests {
 
     @Test func `a large write does not wait for the unread replies of others`() {
         let (slow, writer) = (harness.client(), harness.client())
-        slow.report(unsent: 250_000, hasProgressed: true)
+        slow.report(unsent: 360_000, hasProgressed: true)
         #expect(writer.create("/a", value)?.error == 0)
     }
 
     @Test func `a client waiting for buffer space gets a ping reply whenever it sends data`() {
         let (slow, held) = (harness.client(timeout: 40_000), harness.client(timeout: 10_000))
-        _ = held.create("/a", value)
-        slow.report(unsent: 250_000, hasProgressed: true)
+        _ = held.create("/a", largeValue)
+        slow.report(unsent: 360_000, hasProgressed: true)
         #expect(held.get("/a") == nil)
         for hasNewInput in [true, false, true] {
             harness.advance(milliseconds: 3000)
-            held.report(hasNewInput: hasNewInput)
+            if hasNewInput { held.ping() } else { held.send(ByteBuffer()) }
             #expect(held.replies().map(\.xid) == (hasNewInput ? [SpecialXid.ping] : []))
         }
     }
@@ -165,32 +167,35 @@ struct BacklogTests {
 
     @Test func `large reads wait while the buffers are full, and small ones do not`() {
         let (slow, large, quiet) = (harness.client(), harness.client(), harness.client())
-        _ = quiet.create("/a", value)
-        slow.report(unsent: 250_000, hasProgressed: true)
+        _ = quiet.create("/a", largeValue)
+        _ = quiet.create("/b", value)
+        slow.report(unsent: 360_000, hasProgressed: true)
         #expect(large.get("/a") == nil && large.next == .wait)
-        #expect(quiet.exists("/a")?.error == 0 && quiet.set("/", "x")?.error == 0)
+        #expect(quiet.get("/b")?.text == value && quiet.set("/", "x")?.error == 0)
         slow.report(hasProgressed: true)
-        #expect(large.isListed && large.replies().map(\.text) == [value])
+        #expect(large.isListed && large.replies().map(\.text) == [largeValue])
     }
 
     @Test func `a client leaves half of the read-ahead budget, and a closed one frees its share`() {
         let (greedy, other) = (harness.client(), harness.client())
-        let own = BacklogReport.ownInputBytes
-        #expect(greedy.report(input: own + 100_000, unsent: 1) == own + 100_000)
-        #expect(other.report(input: own + 50_000, unsent: 1) == own + 50_000)
-        greedy.send(.closeSession)
-        #expect(!other.isListed)
-        #expect(greedy.report(input: own + 100_000, unsent: 1) == nil)
-        #expect(other.isListed)
-        #expect(other.report(input: own + 50_000, unsent: 1) == own + 150_000)
+        for (client, count) in [(greedy, 135_000), (other, 70_000)] {
+            client.report(unsent: 1)
+            client.send(ByteBuffer(repeating: 0, count: count))
+            #expect(!harness.core.takeOutbox(of: client.id, at: harness.now).wantsInput)
+        }
+        greedy.disconnect()
+        #expect(other.wantsInput)
     }
 
     @Test func `frames that were read ahead do not renew a session again`() {
         let client = harness.client(timeout: 10_000)
+        _ = client.create("/a", largeValue)
+        client.report(unsent: 1)
+        for _ in 0..<5 { client.send(.getData) { $0.writeRead("/a", watch: false) } }
+        client.report()
         for _ in 0..<3 {
-            var ping = client.frame(.ping, xid: SpecialXid.ping)
-            harness.core.receive(
-                &ping, on: client.id, hasNewInput: false, at: harness.now, into: &harness.effects)
+            client.send(ByteBuffer())
+            #expect(harness.core.takeOutbox(of: client.id, at: harness.now).bytes.readableBytes > 0)
             harness.advance(milliseconds: 4000)
         }
         #expect(harness.core.sessionCount == 0)
@@ -204,7 +209,8 @@ struct BacklogTests {
         readBehindAWrite(client)
         for _ in 0..<5 {
             harness.advance(milliseconds: 5000)
-            client.report(unsent: 1000, hasNewInput: true)
+            client.report(unsent: 1000)
+            client.ping()
         }
         #expect(harness.core.connections[client.id.slot].phase == .established)
         for _ in 0..<3 {

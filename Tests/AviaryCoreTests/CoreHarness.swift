@@ -154,12 +154,11 @@ final class CoreHarness {
         carry(&effects)
     }
 
-    fileprivate func deliver(_ bytes: ByteBuffer, to id: ConnectionID) -> ByteBuffer {
+    fileprivate func deliver(_ bytes: ByteBuffer, to id: ConnectionID, takesTurn: Bool) {
         var input = bytes
-        core.receive(&input, on: id, at: now, into: &effects)
+        core.receive(&input, on: id, takesTurn: takesTurn, at: now, into: &effects)
         takeDisk()
         if persistsAtOnce { persist() }
-        return input
     }
 }
 
@@ -172,7 +171,7 @@ final class TestClient {
     /// What the core would have the driver do.
     private(set) var next = Outbox.Next.read
     private(set) var session = SessionID.none
-    private var left = ByteBuffer()
+    private var isBlocked = false
 
     /// A frame from the server: a reply, or an event with xid -1.
     struct Reply: Hashable {
@@ -233,8 +232,7 @@ final class TestClient {
     }
 
     func send(_ bytes: ByteBuffer) {
-        left.writeImmutableBuffer(bytes)
-        left = harness.deliver(left, to: id)
+        harness.deliver(bytes, to: id, takesTurn: !isBlocked)
     }
 
     func replies() -> [Reply] {
@@ -254,23 +252,22 @@ final class TestClient {
     }
 
     /// What a driver reports while this client's socket is unwritable.
-    @discardableResult
-    func report(
-        input: Int = 0, unsent: Int = 0, hasProgressed: Bool = false, hasNewInput: Bool = false
-    )
-        -> Int?
-    {
-        var report = BacklogReport()
-        (report.inputBytes, report.unsentBytes) = (input, unsent)
-        (report.hasProgressed, report.hasNewInput) = (hasProgressed, hasNewInput)
-        return harness.core.report(report, of: id, at: harness.now, into: &harness.effects)
+    func report(unsent: Int = 0, hasProgressed: Bool = false) {
+        isBlocked = unsent > 0
+        let report = BacklogReport(unsentBytes: unsent, hasProgressed: hasProgressed)
+        harness.core.report(report, of: id, at: harness.now, into: &harness.effects)
     }
 
+    func ping() { send(frame(.ping, xid: SpecialXid.ping)) }
+
+    var pause: ConnectionFlow.Pause? { harness.core.connections[id.slot].flow.pause }
+    var wantsInput: Bool { harness.core.connections.wantsInput(id.slot) }
     var isListed: Bool { harness.core.isListed(id) }
 
     func disconnect() { harness.disconnect(id) }
 
     private func takeFrames() -> [[UInt8]] {
+        if isBlocked { report(hasProgressed: true) }
         var bytes = ByteBuffer()
         repeat {
             let outbox = harness.core.takeOutbox(of: id, at: harness.now)

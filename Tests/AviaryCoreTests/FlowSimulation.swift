@@ -84,7 +84,7 @@ final class FlowSimulation {
 
     private static func draw(_ settings: inout ServerSettings, _ random: inout SeededRandom) {
         settings.tickTimeMilliseconds = 500
-        settings.stalledReaderMilliseconds = 1000
+        settings.stallMilliseconds = 1000
         settings.maximumBufferBytes = 400_000
         // Backlogs may borrow half of what the program leaves: about 700 kB in all.
         settings.memoryLimitBytes = (48 << 20) + 1_500_000
@@ -204,7 +204,7 @@ final class FlowSimulation {
         let socket = client.socket
         if let (end, closedAt) = socket.closed, !expired.contains(client.session) {
             guard case .unreadReplies = end, client.tenants.isEmpty,
-                closedAt - client.readAt >= settings.stalledReaderMilliseconds
+                closedAt - client.readAt >= settings.stallMilliseconds
             else { throw .dropped(client.habit, end) }
             cases.insert(.stalledClientDropped)
         }
@@ -233,8 +233,8 @@ final class FlowSimulation {
         let ceiling = harness.core.memoryBudget.ceilingBytes(
             treeBytes: harness.core.tree.memoryBytes)
         if bytes > ceiling { throw .overBudget(bytes: bytes) }
-        if harness.core.connections.buffers.isUnderPressure { cases.insert(.pressure) }
-        if !harness.core.connections.throttle.held.isEmpty { cases.insert(.throttled) }
+        if harness.core.connections.isShortOfMemory { cases.insert(.pressure) }
+        if !harness.core.connections.throttle.waiters.isEmpty { cases.insert(.throttled) }
         // A burst of one second, and what each connection gets even above the rate.
         let limited = clients.filter { $0.tenants.contains(Self.limited) }
         let elapsed = Int(time - start)

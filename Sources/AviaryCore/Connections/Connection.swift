@@ -75,17 +75,6 @@ struct Connection: Sendable {
 
     var exists: Bool { phase != .vacant && phase != .departed }
 
-    /// Whether the next frame must wait: until the session is established, a Kerberos token is
-    /// checked, or the client reads its replies.
-    var isSuspended: Bool {
-        // The getter is mutating so that the connection is read in place. Otherwise the compiler
-        // would copy the whole connection for each frame.
-        mutating get {
-            phase == .establishing || kerberos.isChecking || flow.buffers.blocksRequests
-                || !flow.overdue.isEmpty
-        }
-    }
-
     /// Writes one reply frame and counts it.
     ///
     /// - Parameter byteCount: the number of bytes that `body` writes.
@@ -137,6 +126,21 @@ struct Connection: Sendable {
     func lacksIdentity(in schemes: [ByteString]) -> Bool {
         !schemes.isEmpty && !isVisitor && !identities.contains { schemes.contains($0.scheme) }
     }
+
+    /// Sends an unsolicited ping reply. The client's pings are queued behind its waiting request,
+    /// and without a reply it would consider the server dead. Call only when the session has just
+    /// been renewed, since the client takes the reply to mean that its session is alive.
+    mutating func answerPingEarly(
+        waitingSince: Int64, _ zxid: Zxid, to reply: inout ByteBuffer, _ context: inout StepContext
+    ) {
+        let silence =
+            context.now.monotonicMilliseconds - max(waitingSince, statistics.lastResponseAt)
+        guard phase == .established, silence >= timeoutMilliseconds / Self.keepAlivesPerTimeout
+        else { return }
+        writeReply(SpecialXid.ping, zxid, to: &reply, &context)
+    }
+
+    private static let keepAlivesPerTimeout: Int32 = 8
 
     func ended(_ end: ConnectionEnd) -> EndedConnection {
         EndedConnection(remote: remote, session: session, end: end)

@@ -21,12 +21,10 @@ struct ConnectionBuffers: Sendable {
     /// The number of pieces that the driver must take before the next request is processed.
     private var piecesBeforeNextTurn = 0
     fileprivate(set) var usage = BufferUsage()
-    /// When the client was last seen to read, and when the driver last reported; in monotonic
+    /// When the client was last seen to make progress, and when the driver last reported; in monotonic
     /// milliseconds.
     var progressAt: Int64 = 0
     var reportedAt: Int64 = 0
-    /// Whether the connection is in `BufferLedger.starved`.
-    var isStarved = false
     /// Output was discarded, so nothing that follows it may be sent.
     private(set) var isDiscarded = false
 
@@ -87,15 +85,18 @@ struct BufferUsage: Hashable, Sendable {
     var queued = 0
     /// Output that the driver has taken from the core but not yet written to the socket.
     var unsent = 0
-    /// Requests that the driver has read ahead, beyond each connection's own allowance.
-    var readAhead = 0
+    /// Received bytes that have not been processed.
+    var input = 0
 
-    var total: Int { queued + unsent + readAhead }
+    var output: Int { queued + unsent }
+    var total: Int { output + input }
 }
 
 /// Adds up the buffers of all connections.
 struct BufferLedger: Sendable {
     typealias Share = Int
+
+    static let sweepMilliseconds: Int64 = 250
 
     var budget: MemoryBudget
     /// The total usage. A shared piece counts once here, but in full in the usage of each
@@ -105,17 +106,10 @@ struct BufferLedger: Sendable {
     private(set) var savedBytes = 0
     private var referenceCounts: [Share: Int] = [:]
     private var lastShare: Share = 0
-    /// Connections that have reached the read-ahead limit, and may resume when another connection
-    /// releases some of its input.
-    var starved: [ConnectionID] = []
     /// When to look for stalled connections next, in monotonic milliseconds.
     var deadline = Int64.max
 
     init(_ budget: MemoryBudget) { self.budget = budget }
-
-    var isUnderPressure: Bool {
-        usage.total > budget.pressureBytes || usage.unsent > budget.replyBytes
-    }
 
     mutating func newShare() -> Share {
         lastShare += 1
@@ -149,7 +143,15 @@ struct BufferLedger: Sendable {
         if before.total == 0 { buffers.progressAt = now.monotonicMilliseconds }
         usage.queued += buffers.usage.queued - before.queued
         usage.unsent += buffers.usage.unsent - before.unsent
-        usage.readAhead += buffers.usage.readAhead - before.readAhead
-        if deadline == .max, isUnderPressure { deadline = now.monotonicMilliseconds + 1 }
+        usage.input += buffers.usage.input - before.input
+        if deadline == .max,
+            buffers.usage.unsent > 0 || buffers.usage.input >= InputQueue.chunkBytes
+        {
+            scheduleSweep(at: now)
+        }
+    }
+
+    mutating func scheduleSweep(at now: Now) {
+        deadline = min(deadline, now.monotonicMilliseconds + Self.sweepMilliseconds)
     }
 }

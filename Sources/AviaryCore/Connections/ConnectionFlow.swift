@@ -2,15 +2,35 @@ import AviaryWire
 import DequeModule
 import NIOCore
 
-/// The queues of one connection.
+/// The queues of one connection, and the reason why its requests are not being processed.
+///
+/// A request passes through `input`, then `waiting` and `overdue` if it cannot be answered at once.
+/// Its reply passes through `outbox`, and `buffers` if the client is slow to read.
 struct ConnectionFlow: Sendable {
-    /// Whether the driver still buffers complete frames. Each `receive` resets this to `consumed`.
-    enum Input: Equatable, Sendable {
-        case consumed
-        /// Frames were left unread, because too many requests or reply bytes are pending.
-        case pending
-        /// The throttle has held the frames since this time, in monotonic milliseconds.
-        case throttled(since: Int64)
+    /// What the connection's next request is waiting for.
+    enum Pause: Equatable, Sendable {
+        /// Its next turn, which the driver's scheduler grants.
+        case turn
+        /// The client, which has to read its replies first.
+        case backlog
+        /// The session to be established, or a Kerberos token to be checked.
+        case login
+        /// The end of a delay that its tenant's rate limit has imposed.
+        case rate
+        /// Commits, which make room in the write window.
+        case window
+        /// Memory beyond its share, while memory is short.
+        case memory
+    }
+
+    /// The resources that the next request needs.
+    struct Demand: Sendable {
+        /// The size of a write; 0 for a read, and for a write that is too small to matter.
+        var writeBytes = 0
+        /// The expected size of the reply; estimated only while memory is short.
+        var replyBytes = 0
+        /// The rest of a large frame, which has not arrived yet.
+        var missingBytes = 0
     }
 
     /// An entry in a connection's queue of unanswered requests, which is in request order.
@@ -35,36 +55,57 @@ struct ConnectionFlow: Sendable {
         var expectedReplyBytes: Int { if case .frame(_, let bytes) = self { bytes } else { 0 } }
     }
 
-    var outbox = ByteBuffer()
-    /// Whether the connection is in `StepEffects.clients` and its outbox has not been taken yet.
-    var isListed = false
-    var buffers = ConnectionBuffers()
-    /// The work spent on reads that were answered during a commit. It counts against the work limit
-    /// (`ServerSettings.maximumTurnWork`) the next time this connection's input is processed.
-    var unchargedWork = 0
-    /// Whether to drop unsent replies on close. Set if the session has expired or moved, or this
-    /// server has lost its role, because a client that still receives replies assumes that its
-    /// session is alive.
-    var discardsBacklog = false
-    /// Requests whose preceding write has completed, and which are answered as the client reads its
-    /// replies. No further frame is consumed meanwhile. They do not count as outstanding, since
-    /// they wait only for the client.
-    var overdue: Deque<Waiting> = []
+    /// Nil if every complete request has been taken from `input`.
+    private(set) var pause: Pause?
+    /// When the pause began, in monotonic milliseconds.
+    private(set) var pausedAt: Int64 = 0
+    /// Numbers the pauses, so that a `Waiter` from an earlier one is recognized.
+    private(set) var pauseNumber: UInt32 = 0
+    var demand = Demand()
+    /// The memory beyond its share that the next request has been granted.
+    var grantedBytes = 0
+
+    var input = InputQueue()
+    /// Whether the driver was last told to read the socket.
+    var isReading = true
+
     private(set) var waiting: Deque<Waiting> = []
     /// The total cost of `waiting`.
     private(set) var waitingCost = 0
     private(set) var expectedReplyBytes = 0
-    /// Requests queued behind an earlier request on this connection, and not in flight themselves:
-    /// the number of such entries in `waiting`.
+    /// The entries of `waiting` that are not in flight themselves.
     private(set) var parkedCount = 0
-    var input = Input.consumed
-    /// The memory needed by the next frame, if the driver still buffers one.
-    var demand = RequestThrottle.Demand()
-    /// Whether the connection is in `RequestThrottle.held`.
-    var isHeld = false
-    /// Whether the current frames were throttled for longer than `throttled_op_wait_time`, and are
-    /// therefore rejected.
-    var isLate = false
+    /// Requests whose preceding write has completed, and which are answered as the client reads its
+    /// replies. No further frame is consumed meanwhile. They do not count as outstanding, since
+    /// they wait only for the client.
+    var overdue: Deque<Waiting> = []
+    /// The work spent on reads that were answered during a commit. The next turn is charged for it.
+    var unchargedWork = 0
+
+    var outbox = ByteBuffer()
+    var buffers = ConnectionBuffers()
+    /// Whether the connection is in `StepEffects.clients` and its outbox has not been taken yet.
+    var isListed = false
+    /// Whether to drop unsent replies on close. Set if the session has expired or moved, or this
+    /// server has lost its role, because a client that still receives replies assumes that its
+    /// session is alive.
+    var discardsBacklog = false
+
+    /// Whether the socket is unwritable, according to the driver's last report.
+    var isBlocked: Bool { buffers.usage.unsent > 0 }
+
+    /// Since when the client has neither read its backlog nor sent more of a large frame; nil if the
+    /// server is waiting for neither.
+    var stalledSince: Int64? {
+        isBlocked || pause == nil && demand.missingBytes > 0 ? buffers.progressAt : nil
+    }
+
+    /// Only `ConnectionTable.pause` calls this, since it keeps the queues of waiters.
+    mutating func begin(_ pause: Pause?, at now: Now) {
+        self.pause = pause
+        pausedAt = now.monotonicMilliseconds
+        pauseNumber &+= 1
+    }
 
     mutating func wait(_ next: Waiting) {
         if case .inFlight = next {} else { parkedCount += 1 }
@@ -83,4 +124,10 @@ struct ConnectionFlow: Sendable {
         expectedReplyBytes -= first?.expectedReplyBytes ?? 0
         return first
     }
+}
+
+/// A connection's place in a queue for a shared resource. It is void once that pause has ended.
+struct Waiter: Sendable {
+    let id: ConnectionID
+    let pauseNumber: UInt32
 }

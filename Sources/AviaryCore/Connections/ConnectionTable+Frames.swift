@@ -62,7 +62,7 @@ extension ConnectionTable {
     {
         if code?.setsWatches == true { return context.settings.maximumSetWatchesBytes }
         let isBatch = code == .multiRead && self[slot].dialect == .keeper
-        return max(frames.maximumLength, isBatch ? buffers.budget.replyBytes : 0)
+        return max(frames.maximumLength, isBatch ? buffers.budget.longFrameBytes : 0)
     }
 
     /// The offset after the frame length and the request header.

@@ -18,10 +18,20 @@ extension ConnectionTable {
             precondition(
                 own == connection.flow.waitingCost, "what a connection waits for is counted")
             cost += own
-            if connection.flow.isHeld {
-                precondition(throttle.held.contains(connection.id), "who is held is let go again")
-            }
+            precondition(
+                connection.flow.input.byteCount == connection.flow.buffers.usage.input,
+                "input is charged")
         }
+        precondition(
+            throttle.waiterCount == all.count { $0.flow.pause == .window }
+                && throttle.waiterCount == throttle.waiters.count { isWaiting($0) },
+            "a connection that waits for the window is in its queue")
+        precondition(
+            all.count { $0.flow.pause == .memory }
+                == (frameWaiters + replyWaiters).count { isWaiting($0) },
+            "a connection that waits for memory is in its queue")
+        precondition(
+            all.reduce(0) { $0 + $1.flow.grantedBytes } == grantedBytes, "grants are counted")
         precondition(
             all.reduce(0) { $0 + $1.flow.buffers.usage.total }
                 == buffers.usage.total + buffers.savedBytes,

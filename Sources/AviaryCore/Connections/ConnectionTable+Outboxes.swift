@@ -5,6 +5,57 @@ import Zab
 
 /// Queues replies and events until the driver takes them.
 extension ConnectionTable {
+    /// See `ServerCore.takeOutbox`.
+    @inline(__always)
+    mutating func takeOutbox(of slot: UInt32, _ context: inout StepContext) -> Outbox {
+        guard self[slot].flow.pause == nil, self[slot].flow.buffers.usage.total == 0,
+            !self[slot].flow.buffers.hasPieces,
+            self[slot].flow.overdue.isEmpty, self[slot].phase != .closing
+        else { return takeBusyOutbox(of: slot, &context) }
+        (self[slot].flow.isListed, self[slot].flow.isReading) = (false, true)
+        return Outbox(bytes: exchange(&self[slot].flow.outbox, with: ByteBuffer()), next: .read)
+    }
+
+    private mutating func takeBusyOutbox(of slot: UInt32, _ context: inout StepContext) -> Outbox {
+        var outbox = Outbox(next: next(on: slot, &context))
+        outbox.discardsBacklog = self[slot].flow.discardsBacklog
+        outbox.inputBytes = self[slot].flow.input.byteCount
+        outbox.wantsInput = wantsInput(slot)
+        self[slot].flow.isReading = outbox.wantsInput
+        if self[slot].flow.isBlocked, outbox.next != .close { return outbox }
+        self[slot].flow.isListed = false
+        if self[slot].flow.buffers.hasPieces {
+            outbox.bytes = slots[Int(slot)].flow.buffers.take(
+                byteCount: context.settings.outboxPieceBytes, &buffers, at: context.now)
+            context.turnWork += outbox.bytes.readableBytes / StepContext.bytesPerWork
+        } else if !self[slot].flow.buffers.isDiscarded {
+            swap(&outbox.bytes, &self[slot].flow.outbox)
+        }
+        return outbox
+    }
+
+    /// Brings the reason for a pause up to date.
+    private mutating func next(on slot: UInt32, _ context: inout StepContext) -> Outbox.Next {
+        if self[slot].flow.discardsBacklog { return .close }
+        let reason: Pause?
+        if self[slot].flow.isBlocked {
+            reason = .backlog
+        } else if self[slot].flow.buffers.hasPieces {
+            return .takeMore
+        } else if self[slot].phase == .closing {
+            return .close
+        } else if self[slot].flow.pause == nil {
+            return self[slot].flow.overdue.isEmpty ? .read : .takeMore
+        } else {
+            // More of a large frame may have arrived since its demand was recorded.
+            if self[slot].flow.input.missingBytes == 0 { self[slot].flow.demand.missingBytes = 0 }
+            reason = obstacle(to: self[slot].flow.demand, on: slot, &context)
+        }
+        guard let reason, reason != .turn else { return .takeMore }
+        if self[slot].flow.pause ?? reason != reason { pause(slot, reason, &context) }
+        return .wait
+    }
+
     /// Adds a connection to `StepEffects.clients`, so that the driver takes its outbox.
     mutating func list(_ slot: UInt32, _ context: inout StepContext) {
         if self[slot].flow.isListed { return }
@@ -35,6 +86,7 @@ extension ConnectionTable {
             if self[slot].flow.buffers.hasPieces { discardBuffers(of: slot, &context) }
         }
         self[slot].phase = .closing
+        discardInput(of: slot, &context)
         listAgain(slot, &context)
     }
 

@@ -19,8 +19,12 @@ struct ConnectionTable: ~Copyable, Sendable {
     var tenants: TenantTable
     /// The most memory that buffers may take now, beside the tree and its caches.
     var ceilingBytes = 0
-    /// The requests in the write pipeline, or forwarded to the leader.
-    var submittedCount = 0
+    /// The connections that are paused for memory, the longest waiting first: for the rest of a
+    /// large frame, and for a large reply.
+    var frameWaiters: Deque<Waiter> = []
+    var replyWaiters: Deque<Waiter> = []
+    /// The sum of all connections' `grantedBytes`.
+    var grantedBytes = 0
     /// See `ServerCore.isHandedOnByAddress`.
     private let isHandedOnByAddress: any Sendable = true
 
@@ -30,8 +34,6 @@ struct ConnectionTable: ~Copyable, Sendable {
         buffers = BufferLedger(MemoryBudget(limitBytes: settings.memoryLimitBytes, settings))
         tenants = TenantTable(settings.tenants)
     }
-
-    var outstandingCount: Int { submittedCount + throttle.parkedCount }
 
     /// When `deadlinePassed` has work here, in monotonic milliseconds.
     var deadline: Int64 { min(sessionless.first?.due ?? .max, tenants.deadline, buffers.deadline) }
@@ -68,11 +70,11 @@ struct ConnectionTable: ~Copyable, Sendable {
 
     /// Queues a request behind the connection's other pending requests.
     mutating func wait(_ next: ConnectionFlow.Waiting, on slot: UInt32) {
-        throttle.wait(next, on: &slots[Int(slot)])
+        throttle.wait(next, on: &slots[Int(slot)].flow)
     }
 
     mutating func popWaiting(on slot: UInt32) -> ConnectionFlow.Waiting? {
-        throttle.popWaiting(on: &slots[Int(slot)])
+        throttle.popWaiting(on: &slots[Int(slot)].flow)
     }
 
     private func count(from host: ByteString) -> Int { countsByHost[host] ?? 0 }
@@ -105,6 +107,8 @@ struct ConnectionTable: ~Copyable, Sendable {
     /// Removes a connection. Its slot stays reserved until `vacate` is called.
     mutating func remove(_ id: ConnectionID, _ context: inout StepContext) {
         tenants.release(self[id.slot].membership)
+        let hadRequests = !self[id.slot].flow.waiting.isEmpty
+        defer { if hadRequests { openWindow(&context) } else { grantMemory(&context) } }
         while popWaiting(on: id.slot) != nil {}
         discardBuffers(of: id.slot, &context)
         let remote = slots[Int(id.slot)].remote

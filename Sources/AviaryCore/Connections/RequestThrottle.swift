@@ -1,19 +1,19 @@
-/// Counts pending requests, and decides when to stop reading from a connection. Requests are never
-/// rejected because of load: reading resumes when some requests have completed.
+import DequeModule
+
+/// Counts pending requests, and shares the write window among connections. Requests are never
+/// rejected because of load: they wait until others have been committed.
 ///
 /// Source: RequestThrottler and ZooKeeperServer.shouldThrottle, ZooKeeper 3.9.5. The bounds in bytes
-/// are Aviary's own.
+/// and the shares are Aviary's own.
 struct RequestThrottle: Sendable {
-    /// The memory that a request needs.
-    struct Demand: Sendable {
-        var frameBytes = 0
-        /// The expected size of its reply; estimated only while the buffers are full.
-        var replyBytes = 0
-    }
+    /// An idle connection may always send a write of this size.
+    static let smallFrameBytes = 4096
+    /// No share of the window has fewer requests, since shorter turns cost more system calls.
+    private static let minimumShareCount = 16
 
-    private static let smallFrameBytes = 4096
-
-    private let settings: ServerSettings
+    private let largeThresholdBytes: Int
+    /// The pending requests of all connections.
+    private(set) var outstandingCount = 0
     /// The number of requests queued behind an earlier request on the same connection, and not in
     /// flight themselves.
     private(set) var parkedCount = 0
@@ -27,61 +27,73 @@ struct RequestThrottle: Sendable {
     private var inFlightBytes = 0
     /// Bytes of large writes in flight.
     private(set) var largeBytes = 0
-    /// Connections whose reads are paused.
-    var held: [ConnectionID] = []
+    /// The connections that are paused for the window, the longest waiting first.
+    var waiters: [Waiter] = []
+    /// How many of `waiters` are not void.
+    var waiterCount = 0
+    /// The longest waiting of the large writes for which there was room. Writes that get their turn
+    /// sooner do not take that room away.
+    var favored: ConnectionID?
 
-    init(_ settings: ServerSettings) { self.settings = settings }
-
-    /// Queues a request behind the connection's other pending requests.
-    mutating func wait(_ next: ConnectionFlow.Waiting, on connection: inout Connection) {
-        if case .inFlight(let cost) = next { inFlightBytes += cost } else { parkedCount += 1 }
-        outstandingCost += next.cost
-        expectedReplyBytes += next.expectedReplyBytes
-        if isLarge(next.cost) { largeBytes += next.cost }
-        if connection.flow.waiting.isEmpty { waitingConnectionCount += 1 }
-        connection.flow.wait(next)
+    init(_ settings: ServerSettings) {
+        let threshold = settings.largeRequestThresholdBytes
+        largeThresholdBytes = threshold > 0 ? threshold : .max
     }
 
-    mutating func popWaiting(on connection: inout Connection) -> ConnectionFlow.Waiting? {
-        guard let first = connection.flow.popWaiting() else { return nil }
-        if case .inFlight(let cost) = first { inFlightBytes -= cost } else { parkedCount -= 1 }
-        outstandingCost -= first.cost
-        expectedReplyBytes -= first.expectedReplyBytes
-        if isLarge(first.cost) { largeBytes -= first.cost }
-        if connection.flow.waiting.isEmpty { waitingConnectionCount -= 1 }
+    /// Queues a request behind the connection's other pending requests.
+    mutating func wait(_ next: ConnectionFlow.Waiting, on flow: inout ConnectionFlow) {
+        count(next, times: 1)
+        if flow.waiting.isEmpty { waitingConnectionCount += 1 }
+        flow.wait(next)
+    }
+
+    mutating func popWaiting(on flow: inout ConnectionFlow) -> ConnectionFlow.Waiting? {
+        guard let first = flow.popWaiting() else { return nil }
+        count(first, times: -1)
+        if flow.waiting.isEmpty { waitingConnectionCount -= 1 }
         return first
+    }
+
+    @inline(__always)
+    private mutating func count(_ request: ConnectionFlow.Waiting, times: Int) {
+        let cost = request.cost
+        if case .inFlight = request { inFlightBytes += times * cost } else { parkedCount += times }
+        outstandingCount += times
+        outstandingCost += times * cost
+        expectedReplyBytes += times * request.expectedReplyBytes
+        if cost > largeThresholdBytes { largeBytes += times * cost }
     }
 
     /// Whether a request would exceed the byte limit for large requests in flight.
     @inline(__always)
-    func isTooLarge(_ bytes: Int) -> Bool {
-        isLarge(bytes) && largeBytes + bytes > settings.largeRequestMaximumBytes
+    func isTooLarge(_ bytes: Int, limit: Int) -> Bool {
+        bytes > largeThresholdBytes && largeBytes + bytes > limit
     }
 
-    /// Whether a connection's next frame has to wait.
-    ///
-    /// - Parameters:
-    ///   - waitingCost: the bytes of the connection's pending requests and their expected replies;
-    ///     nil if it has no pending request.
-    ///   - outstanding: the number of requests on the whole server.
-    ///   - isFull: whether the buffers have used up their budget.
+    /// Whether a connection's next request has to wait for commits.
     @inline(__always)
-    func holds(_ demand: Demand, waitingCost: Int?, outstanding: Int, isFull: Bool) -> Bool {
+    func holds(
+        _ connection: Connection, _ demand: ConnectionFlow.Demand, _ settings: ServerSettings
+    ) -> Bool {
         let limit = settings.requestThrottleMaxRequests
-        if limit > 0 && outstanding >= limit { return true }
-        // An idle connection may always send one small request.
-        guard let waitingCost else {
-            return isFull && demand.replyBytes > Self.smallFrameBytes
-                || demand.frameBytes > Self.smallFrameBytes
-                    && inFlightBytes > 2 * settings.writeWindowBytes
+        if limit > 0 && outstandingCount >= limit { return true }
+        let (count, cost) = (connection.flow.waiting.count, connection.flow.waitingCost)
+        if count == 0 {
+            return demand.writeBytes > 0 && inFlightBytes > 2 * settings.writeWindowBytes
+                && favored != connection.id
         }
-        return isFull || outstanding > settings.globalOutstandingLimit
+        if outstandingCount > settings.globalOutstandingLimit
             || inFlightBytes > settings.writeWindowBytes
-            || waitingCost > settings.maximumWaitingBytes
-    }
-
-    @inline(__always)
-    private func isLarge(_ bytes: Int) -> Bool {
-        settings.largeRequestThresholdBytes > 0 && bytes > settings.largeRequestThresholdBytes
+            || expectedReplyBytes > settings.maximumParkedReplyBytes
+            || cost + connection.flow.expectedReplyBytes > settings.maximumWaitingBytes
+        {
+            return true
+        }
+        // While others wait for the window, take no more than an equal share of it.
+        let sharers = waiterCount + (connection.flow.pause == .window ? 0 : 1)
+        return sharers > 1
+            && (cost * sharers > settings.writeWindowBytes
+                || count >= Self.minimumShareCount
+                    && count * sharers > settings.globalOutstandingLimit)
     }
 }

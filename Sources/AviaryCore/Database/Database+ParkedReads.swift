@@ -37,7 +37,7 @@ extension Database {
         while let next = connections[slot].flow.waiting.first, connections[slot].phase != .closing {
             if case .inFlight = next { break }
             _ = connections.popWaiting(on: slot)
-            let backlog = reply.readableBytes + connections[slot].flow.buffers.usage.total
+            let backlog = reply.readableBytes + connections[slot].flow.buffers.usage.output
             if backlog < context.settings.maximumReplyBatchBytes,
                 connections[slot].flow.overdue.isEmpty
             {

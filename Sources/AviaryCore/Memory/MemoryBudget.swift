@@ -31,15 +31,11 @@ package struct MemoryBudget: Hashable, Sendable {
         treeBytes = limitBytes > 0 && settings.refusesGrowthWhenFull ? rest : nil
     }
 
-    /// The budget for unsent replies, pending requests and their expected replies. While it is
-    /// exceeded, pipelined requests and large reads must wait.
-    var replyBytes: Int { bufferBytes / 4 }
+    /// The size limit of a multiRead from a client of Keeper.
+    var longFrameBytes: Int { bufferBytes / 4 }
 
     /// The budget for requests that are read ahead from clients with unread replies.
     var readAheadBytes: Int { bufferBytes / 2 }
-
-    /// Above this many buffered bytes, stalled connections are dropped.
-    var pressureBytes: Int { bufferBytes / 2 }
 
     /// The tree's caches may borrow a quarter of the share that the tree does not use.
     func cacheBytes(treeBytes: Int) -> Int {

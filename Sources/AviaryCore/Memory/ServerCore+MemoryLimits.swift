@@ -20,7 +20,7 @@ extension ServerCore {
             connections.buffers.deadline, now.monotonicMilliseconds + 1)
         updateTreeLimit()
         announceTreeLimit()
-        connections.releaseHeld(&context)
+        connections.grantMemory(&context)
     }
 
     /// Gives the buffers the memory that the tree leaves. Call when either has changed.

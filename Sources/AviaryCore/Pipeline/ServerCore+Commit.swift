@@ -25,7 +25,7 @@ extension ServerCore {
             }
         }
         updateCeiling()
-        resumeThrottled()
+        connections.openWindow(&context)
     }
 
     private mutating func apply(

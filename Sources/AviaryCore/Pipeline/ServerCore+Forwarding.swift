@@ -97,7 +97,7 @@ extension ServerCore {
                     sessions.revalidated(
                         session, tree.sessions[session] != nil, for: id, &connections, &context)
                 }
-                resumeThrottled()
+                connections.openWindow(&context)
             case .observer(let link): drive(.answer(.sync, link))
             case nil: break
             }

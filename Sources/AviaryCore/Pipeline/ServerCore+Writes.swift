@@ -16,7 +16,9 @@ extension ServerCore {
         let session = connections[slot].session
         let connection = connections[slot].id
         let reader = reader
-        if connections.throttle.isTooLarge(reader.remaining) {
+        if connections.throttle.isTooLarge(
+            reader.remaining, limit: settings.largeRequestMaximumBytes)
+        {
             context.statistics.largeRequestsRejected += 1
             connections.close(
                 slot, .largeRequests(limit: settings.largeRequestMaximumBytes), &context)

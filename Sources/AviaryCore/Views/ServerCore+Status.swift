@@ -25,6 +25,12 @@ extension ServerCore {
         set { database.observedChanges = newValue }
     }
 
+    package var outstandingCount: Int {
+        pipeline.count + forwarded.count + connections.throttle.parkedCount
+    }
+    package var bufferedBytes: Int {
+        connections.buffers.usage.total + connections.throttle.outstandingCost
+    }
     package var connectionCount: Int { connections.count }
 
     package var connectionDropProbability: Double { sessions.throttle.dropProbability }

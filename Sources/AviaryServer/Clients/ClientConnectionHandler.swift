@@ -5,7 +5,8 @@ import AviaryTLS
 import AviaryWire
 package import NIOCore
 
-/// Moves bytes between one client's socket and the core, which interprets them.
+/// Moves bytes between one client's socket and the core. The queues, and the decisions about
+/// them, are in the core's `ConnectionFlow`.
 final class ClientConnectionHandler: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
     typealias InboundOut = Never
@@ -17,6 +18,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         case new
         /// Serving requests, until the core, the client or an error ends the connection.
         case open
+        /// The client has half-closed the connection, and its earlier requests are still pending.
+        case draining
         /// A long answer to a four letter word is being built on another thread, or a snapshot is
         /// being sent.
         case listing
@@ -35,41 +38,21 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// Nil unless the connection uses TLS.
     private var records: FrameSplitter?
     private var context: ChannelHandlerContext?
-    /// Received bytes that the core has not consumed yet.
-    private var pending = ByteBuffer()
-    /// Whether some pending bytes arrived while the connection was unwritable, and have not been
-    /// passed to the core.
-    private var hasUnseenInput = false
-    /// Whether bytes have arrived since the last call into the core for this connection.
-    private var hasNewInput = false
-    /// How many bytes of input may be buffered while the core consumes none; nil once the core
-    /// ignores this connection's input.
-    private var readAheadLimit: Int? = BacklogReport.ownInputBytes
-    /// Whether to keep reading the socket while the core has paused the connection, so that the
-    /// client's pings are noticed.
-    private var readsAhead = false
-    /// Whether the core counts any of this connection's buffers against its budget.
-    private var isCharged = false
-    private var progress = SendProgress()
-    /// When the client was last seen to read, in monotonic milliseconds.
-    private var progressAt: Int64 = 0
-    private var probe: Scheduled<Void>?
-    /// Whether the client has half-closed the connection while its earlier requests are still
-    /// pending.
-    private var isInputClosed = false
+    /// The first bytes, while the state is `new`.
+    private var opening = ByteBuffer()
     private var state = State.new
-    /// Whether NIO requested a read while reading was paused.
+    /// The core's latest instructions for this socket.
+    private var (next, wantsInput) = (Outbox.Next.read, true)
+    /// Whether NIO requested a read while the core wanted no input.
     private var hasHeldRead = false
     private var needsFlush = false
-    /// The core's latest instruction for this socket.
-    private var next = Outbox.Next.read
+    /// Whether the core was last told that the socket is unwritable.
+    private var isBlocked = false
+    private var progress = SendProgress()
     /// The event loop's scheduler; set once the connection is registered with the core.
     var scheduler: TurnScheduler?
     private var account = TurnScheduler.newAccount
     private var isQueued = false
-    /// A connection that is waiting for its turn is still read until this many bytes are pending,
-    /// because pausing reads costs two system calls.
-    private static let maximumQueuedBytes = 64 << 10
 
     init(driver: ServerDriver, words: FourLetterWords, buffers: ReadBuffers, isPlain: Bool) {
         self.driver = driver
@@ -123,79 +106,46 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
                 id, byClient: state != .closing(byClient: false), on: context.eventLoop)
         }
         id = nil
-        probe?.cancel()
         context.fireChannelInactive()
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var bytes = unwrapInboundIn(data)
-        if isClosing || readAheadLimit == nil { return }
-        hasNewInput = true
-        if pending.readableBytes == 0 {
-            pending = bytes
-        } else {
-            if pending.readerIndex >= pending.readableBytes { pending.discardReadBytes() }
-            pending.writeBuffer(&bytes)
-            buffers.recycle(&bytes)
-        }
+        defer { buffers.recycle(&bytes) }
+        if isClosing { return }
         if state == .new {
+            opening.writeBuffer(&bytes)
             guard takeWord() == false else { return }
-            state = .open
+            (state, bytes) = (.open, exchange(&opening, with: ByteBuffer()))
         }
-        if !isWritable || readsAhead {
-            keepForLater()
-        } else if !isQueued, scheduler?.hasBudget == true {
-            takeTurn()
-        } else {
-            buffers.recycle(&pending)
-            enqueue()
-        }
+        let mayRun = !isQueued && scheduler?.admits(byteCount: bytes.readableBytes, account) == true
+        pass(&bytes, takesTurn: mayRun && context.channel.isWritable)
     }
 
-    /// Buffers requests until the client has read its replies. The requests still renew its
-    /// session.
-    private func keepForLater() {
-        buffers.recycle(&pending)
-        hasUnseenInput = true
-        if next == .read { next = .takeMore }
-    }
-
-    /// Passes pending bytes to the core. Unconsumed frames wait for another turn, and for the
-    /// client to read the replies.
-    private func takeTurn() {
+    private func pass(_ bytes: inout ByteBuffer, takesTurn: Bool) {
         guard let id else { return }
-        hasUnseenInput = false
-        // While reading is paused (`hasHeldRead`), the server cannot see the client's pings. Report
-        // new input in that case too, so that the session does not expire.
-        let (outbox, work) = driver.receive(
-            &pending, on: id, hasNewInput: hasNewInput || hasHeldRead)
-        hasNewInput = false
-        scheduler?.charge(work, to: &account)
+        let (outbox, work) = driver.receive(&bytes, on: id, takesTurn: takesTurn)
+        if takesTurn { scheduler?.charge(work, to: &account) }
         take(outbox)
-        buffers.recycle(&pending)
-        if next == .takeMore, isWritable { enqueue() }
     }
 
-    private func enqueue() {
-        guard !isQueued, let context else { return }
-        isQueued = true
-        scheduler?.enqueue(self, account, on: context.eventLoop)
+    private func takeTurn() {
+        var nothing = ByteBuffer()
+        pass(&nothing, takesTurn: true)
     }
 
     func takeQueuedTurn() {
         isQueued = false
-        guard let context, !isClosing else { return }
-        // An unwritable connection is queued again once the client has read its replies.
-        if next == .takeMore, !isWritable { return }
+        // A blocked connection is queued again once the client has read its replies.
+        guard !isClosing, !isBlocked else { return }
         takeTurn()
         flush()
-        readIfHeld(context)
     }
 
     /// Processes any remaining input before the close. Clients send closeSession and hang up
     /// without waiting for the reply.
     private func takeLastTurn() {
-        if isQueued || hasUnseenInput, !isClosing { takeTurn() }
+        if next != .read, !isClosing { takeTurn() }
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
@@ -213,14 +163,14 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
-        if isWritable, let id { send(driver.takeOutbox(of: id)) }
+        if isBlocked, context.channel.isWritable { reportBacklog() }
         context.fireChannelWritabilityChanged()
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if let event = event as? ChannelEvent, event == .inputClosed {
             takeLastTurn()
-            if next == .takeMore { isInputClosed = true } else { close(byClient: true) }
+            if !isClosing { state = .draining }
             flush()
         }
         context.fireUserInboundEventTriggered(event)
@@ -234,41 +184,23 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
 
     private var isClosing: Bool {
         switch state {
-        case .new, .open: false
+        case .new, .open, .draining: false
         case .listing, .closing: true
         }
     }
 
-    /// Whether the client is keeping up with its replies.
-    var isWritable: Bool { !isClosing && context?.channel.isWritable == true }
-
     /// Sends an outbox that any thread may have filled. Call on the event loop.
     func send(_ outbox: Outbox) {
         take(outbox)
-        guard let context else { return }
-        if next == .takeMore, isWritable { enqueue() }
-        flush()
-        readIfHeld(context)
-    }
-
-    private var wantsInput: Bool {
-        guard isWritable, !readsAhead else { return pending.readableBytes < readAheadLimit ?? .max }
-        return next == .read
-            && !(isQueued && pending.readableBytes >= Self.maximumQueuedBytes)
-    }
-
-    private func readIfHeld(_ context: ChannelHandlerContext) {
-        if isInputClosed {
-            if next == .read { close(byClient: true) }
-        } else if hasHeldRead && wantsInput {
-            hasHeldRead = false
-            context.read()
-        }
+        if isBlocked { reportBacklog() } else { flush() }
     }
 
     private func take(_ outbox: Outbox) {
-        next = outbox.next == .read && hasUnseenInput ? .takeMore : outbox.next
-        readsAhead = outbox.readsAhead
+        (next, wantsInput) = (outbox.next, outbox.wantsInput)
+        if next == .takeMore, !isQueued, let context {
+            isQueued = true
+            scheduler?.enqueue(self, account, byteCount: outbox.inputBytes, on: context.eventLoop)
+        }
         guard next == .close else { return write(outbox.bytes) }
         if outbox.discardsBacklog, hasBacklog(with: outbox.bytes) { return reset() }
         write(outbox.bytes)
@@ -297,54 +229,48 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         }
     }
 
+    /// Sends what has been written, and brings the socket in line with the core's instructions.
     private func flush() {
-        if needsFlush {
-            needsFlush = false
-            context?.flush()
+        guard let context else { return }
+        if exchange(&needsFlush, with: false) {
+            context.flush()
+            if !context.channel.isWritable { return reportBacklog() }
         }
-        if isCharged || readsAhead || !isWritable { reportBacklog() }
+        if state == .draining, next == .read {
+            close(byClient: true)
+        } else if hasHeldRead, wantsInput {
+            hasHeldRead = false
+            context.read()
+        }
     }
 
-    // MARK: Backlogs
-
-    private static let probeInterval = TimeAmount.milliseconds(500)
-    /// A closing connection is cut off once its client has read nothing for this long.
-    private static let lingerMilliseconds: Int64 = 5000
-
-    /// Reports the backlog again, and resumes reading if the memory budget now allows it. Call on
-    /// the event loop.
-    func refresh() {
-        reportBacklog()
-        if let context { readIfHeld(context) }
-    }
-
-    /// Reports this connection's buffer sizes to the core. The report is repeated while the client
-    /// is reading its backlog, so that the core can detect when the client stops reading.
     private func reportBacklog() {
-        guard let context, context.channel.isActive, state != .listing else { return }
-        var report = progress.measure(context.channel)
-        if isWritable { report.unsentBytes = 0 }
-        report.inputBytes = pending.readableBytes
-        report.hasNewInput = exchange(&hasNewInput, with: false)
-        isCharged = report.unsentBytes > 0 || report.inputBytes > BacklogReport.ownInputBytes
-        let wasEnding = isClosing || readAheadLimit == nil
-        if let id { readAheadLimit = driver.report(report, of: id) }
-        if readAheadLimit == nil { pending = ByteBuffer() }
-        let now = Clock.now.monotonicMilliseconds
-        if report.hasProgressed || !wasEnding { progressAt = now }
-        let isEnding = isClosing || (readAheadLimit == nil && !isWritable)
-        if isEnding, now - progressAt >= Self.lingerMilliseconds {
-            if !isClosing { state = .closing(byClient: false) }
-            return context.close(promise: nil)
+        guard let id, let channel = context?.channel, channel.isActive, state != .listing else {
+            return
         }
-        guard probe == nil, isEnding || (report.hasProgressed && !isWritable) else { return }
-        probe = context.eventLoop.assumeIsolated().scheduleTask(in: Self.probeInterval) {
-            self.probe = nil
-            self.refresh()
-        }
+        let report = progress.measure(channel)
+        isBlocked = report.unsentBytes > 0
+        take(driver.report(report, of: id))
+        flush()
     }
 
     // MARK: Closing
+
+    /// A closing connection is cut off if its client reads nothing for this long.
+    private static let linger = TimeAmount.seconds(5)
+
+    private func closeIfStalled() {
+        guard let context, context.channel.isActive else { return }
+        let acknowledged = progress.acknowledgedBytes(on: context.channel)
+        context.eventLoop.assumeIsolated().scheduleTask(in: Self.linger) { [weak self] in
+            guard let self, let context = self.context else { return }
+            if progress.acknowledgedBytes(on: context.channel) == acknowledged {
+                context.close(promise: nil)
+            } else {
+                closeIfStalled()
+            }
+        }
+    }
 
     /// Closes the connection once all written bytes are sent, or the client has stopped reading.
     private func close(after farewell: ByteBuffer = ByteBuffer(), byClient: Bool = false) {
@@ -356,7 +282,6 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         hasHeldRead = false
         let channel = context.channel
         progress.wrote(farewell)
-        progressAt = Clock.now.monotonicMilliseconds
         // This may complete synchronously, and close the connection.
         channel.writeAndFlush(farewell).whenComplete { _ in
             // Disable half-closure. Otherwise TLS would keep waiting for close_notify from a client
@@ -364,7 +289,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             try? channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: false)
             channel.close(promise: nil)
         }
-        reportBacklog()
+        if !channel.isWritable { reportBacklog() }
+        closeIfStalled()
     }
 
     /// Resets the connection, as a failing machine would. Unsent bytes are lost. Call on the event
@@ -379,20 +305,20 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
 
     /// - Returns: whether the connection sent a four letter word; nil if more bytes are needed.
     private func takeWord() -> Bool? {
-        guard let word = pending.getString(at: pending.readerIndex, length: 4) else { return nil }
+        guard let word = opening.getString(at: opening.readerIndex, length: 4) else { return nil }
         if word == SnapshotSender.word {
             sendSnapshot()
             return true
         }
         if word == LocalDiagnosis.prefix, let context {
-            guard let inner = pending.getString(at: pending.readerIndex + 4, length: 4) else {
+            guard let inner = opening.getString(at: opening.readerIndex + 4, length: 4) else {
                 return nil
             }
             answer(
                 inner, mask: nil, with: LocalDiagnosis.words(for: context.channel, words), context)
             return true
         }
-        let mask = pending.getInteger(at: pending.readerIndex + 4, as: Int64.self)
+        let mask = opening.getInteger(at: opening.readerIndex + 4, as: Int64.self)
         if word == "stmk" && mask == nil && words.allows(word) { return nil }
         guard FourLetterWords.isWord(word), let context else { return false }
         answer(word, mask: mask, with: words, context)

@@ -119,6 +119,7 @@ extension ConnectionEnd {
         case .authenticationFailed: "authentication failed"
         case .notAuthenticated: "not authenticated"
         case .unreadReplies: "too many unread replies"
+        case .unfinishedRequest: "unfinished request"
         }
     }
 
@@ -156,6 +157,8 @@ extension ConnectionEnd {
         case .notAuthenticated:
             "closed a client's connection: it sent a request before it authenticated, which "
                 + "enforce.auth.enabled or sessionRequireClientSASLAuth demands"
+        case .unfinishedRequest(let bytes):
+            "closed a client's connection: memory is short, and it has stopped sending after \(bytes) bytes of a request"
         case .unreadReplies(let bytes):
             "closed a client's connection: memory is short, and \(bytes) bytes wait for it to read them; "
                 + "it should read faster, or ask for less at once"

@@ -7,7 +7,7 @@ struct FairQueue<Client> {
     /// One client's usage.
     struct Account {
         fileprivate var finishTime = 0
-        fileprivate var expectedWork: Int
+        var expectedWork: Int
 
         init(expectedWork: Int = 0) { self.expectedWork = expectedWork }
     }

@@ -15,10 +15,6 @@ final class LoopClients {
 
     func add(_ client: InProcessClient, at id: ConnectionID) { innerClients[id] = client }
 
-    func isWritable(_ id: ConnectionID) -> Bool {
-        handlers[id]?.isWritable ?? (innerClients[id] != nil)
-    }
-
     func send(_ outbox: Outbox, to id: ConnectionID) {
         if let handler = handlers[id] {
             handler.send(outbox)
@@ -26,8 +22,6 @@ final class LoopClients {
             innerClients[id]?.take(outbox)
         }
     }
-
-    func refresh(_ id: ConnectionID) { handlers[id]?.refresh() }
 
     /// Each handler removes itself as its channel closes.
     func resetAll() {

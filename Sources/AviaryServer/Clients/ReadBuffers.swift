@@ -15,20 +15,13 @@ final class ReadBuffers: Sendable {
         free.withLock { $0.popLast() } ?? allocator.buffer(capacity: Self.capacity)
     }
 
-    /// Returns a buffer to the pool. Unread bytes are copied into a separate allocation, which
-    /// replaces `buffer`.
+    /// Returns a buffer to the pool, if it has the pool's size.
     func recycle(_ buffer: inout ByteBuffer) {
-        guard buffer.storageCapacity == Self.capacity else {
-            if buffer.readableBytes == 0 { buffer = ByteBuffer() }
-            return
-        }
-        var returned = buffer
-        buffer = ByteBuffer()
-        if returned.readableBytes > 0 { buffer.writeImmutableBuffer(returned) }
+        guard buffer.storageCapacity == Self.capacity else { return }
         // Avoid `clear`, which would allocate while NIO still references this storage.
-        returned.moveReaderIndex(to: 0)
-        returned.moveWriterIndex(to: 0)
-        free.withLock { [returned] in if $0.count < Self.kept { $0.append(returned) } }
+        buffer.moveReaderIndex(to: 0)
+        buffer.moveWriterIndex(to: 0)
+        free.withLock { [buffer] in if $0.count < Self.kept { $0.append(buffer) } }
     }
 }
 

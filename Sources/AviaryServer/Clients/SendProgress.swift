@@ -9,7 +9,7 @@ struct SendProgress {
     private var writtenBytes = 0
     /// The size of the last write, whose buffer stays allocated until all of it is sent.
     private var lastBytes = 0
-    private var acknowledgedBytes = 0
+    private var lastAcknowledged = 0
 
     mutating func wrote(_ bytes: ByteBuffer) {
         writtenBytes += bytes.readableBytes
@@ -18,14 +18,18 @@ struct SendProgress {
 
     /// The channel's unsent bytes, and whether the client has acknowledged any since the last call.
     mutating func measure(_ channel: any Channel) -> BacklogReport {
-        var report = BacklogReport()
-        report.unsentBytes = (try? channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
-        // TLS adds bytes that `writtenBytes` omits, so this value is inexact, and is used only to
-        // detect a change.
-        let acknowledged = writtenBytes - report.unsentBytes - channel.unacknowledgedByteCount
-        report.hasProgressed = acknowledged != acknowledgedBytes
-        acknowledgedBytes = acknowledged
-        if report.unsentBytes > 0 { report.unsentBytes = max(report.unsentBytes, lastBytes) }
-        return report
+        let acknowledged = acknowledgedBytes(on: channel)
+        return BacklogReport(
+            unsentBytes: channel.isWritable ? 0 : max(Self.bufferedBytes(of: channel), lastBytes),
+            hasProgressed: exchange(&lastAcknowledged, with: acknowledged) != acknowledged)
+    }
+
+    /// TLS adds bytes that `writtenBytes` omits, so this value only serves to detect a change.
+    func acknowledgedBytes(on channel: any Channel) -> Int {
+        writtenBytes - Self.bufferedBytes(of: channel) - channel.unacknowledgedByteCount
+    }
+
+    private static func bufferedBytes(of channel: any Channel) -> Int {
+        (try? channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
     }
 }

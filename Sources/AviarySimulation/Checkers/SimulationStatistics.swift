@@ -85,6 +85,10 @@ package struct SimulationStatistics: Hashable, Sendable {
         case listsEdited
         /// Members that started with a hole in the last batch of their log.
         case tornBatches
+        /// Writes to slow clients, after which their sockets were unwritable.
+        case backlogs
+        /// Reports of a write that a full tree refused.
+        case fullTrees
 
         package var name: String { "\(self)" }
 

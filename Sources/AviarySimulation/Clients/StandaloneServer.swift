@@ -76,9 +76,9 @@ package final class StandaloneServer {
 
     private func arrive(_ bytes: ByteBuffer, on link: ClientLink) {
         guard !link.isCut, links[link.id] != nil else { return }
-        link.input.writeImmutableBuffer(bytes)
+        var bytes = bytes
         step { core, now, effects in
-            core.receive(&link.input, on: link.id, at: now, into: &effects)
+            core.receive(&bytes, on: link.id, at: now, into: &effects)
         }
         empty(link)
     }
@@ -169,7 +169,8 @@ package final class StandaloneServer {
             switch outbox.next {
             case .takeMore:
                 step { core, now, effects in
-                    core.receive(&link.input, on: link.id, at: now, into: &effects)
+                    var nothing = ByteBuffer()
+                    core.receive(&nothing, on: link.id, at: now, into: &effects)
                 }
                 continue
             case .close:
@@ -211,8 +212,6 @@ package final class ClientLink {
     package fileprivate(set) var isOpen = true
     fileprivate var isCut = false
     fileprivate let id: ConnectionID
-    /// Bytes that the server has not consumed yet.
-    fileprivate var input = ByteBuffer()
     private unowned let server: StandaloneServer
 
     fileprivate init(address: Int, id: ConnectionID, server: StandaloneServer) {

@@ -26,6 +26,12 @@ extension Knobs {
         settings.skipACL = reconfigures
         settings.minimumVoters = 1
         settings.keeperExtensions = keeperExtensions
+        settings.memoryLimitBytes = memoryLimitBytes
+        if hasSlowClients { settings.outboxPieceBytes = 200 }
+        if tenantRequestsPerSecond > 0 {
+            settings.tenants = [Tenant(name: "queue", scope: .subtree("q"))]
+            settings.tenants[0].requestsPerSecond = tenantRequestsPerSecond
+        }
         if hasExternalClients {
             settings.maximumSessionTimeoutMilliseconds = .max
             settings.extendedTypes = true
@@ -131,6 +137,8 @@ extension Knobs {
             ("linkQueueBytes", linkQueueBytes), ("snapshotMicroseconds", snapshotMicroseconds),
             ("leaderMicrosecondsPerByte", leaderMicrosecondsPerByte),
             ("learnerMicrosecondsPerByte", learnerMicrosecondsPerByte),
+            ("tenantRequestsPerSecond", tenantRequestsPerSecond),
+            ("memoryLimitBytes", memoryLimitBytes),
         ]
         let switches: [(String, Bool)] = [
             ("readsLog", readsLog), ("prefersSnapshots", prefersSnapshots),
@@ -147,7 +155,7 @@ extension Knobs {
             ("hasIdleClient", hasIdleClient), ("keeperExtensions", keeperExtensions),
             ("reordersSectors", reordersSectors), ("addsVoterByHand", addsVoterByHand),
             ("removesVoterByHand", removesVoterByHand),
-            ("reconfiguresAtRandom", reconfiguresAtRandom),
+            ("reconfiguresAtRandom", reconfiguresAtRandom), ("hasSlowClients", hasSlowClients),
         ]
         let habits = ApacheHabit.allCases.map { ($0.rawValue, self.habits.contains($0)) }
         return counts.map { (name: $0.0, value: String($0.1)) }

@@ -92,6 +92,12 @@ package struct Knobs: Sendable {
     var editsLists: Bool { (addsVoterByHand || removesVoterByHand) && voters > 1 }
     /// Whether the sectors of an unsynced write reach the disk in any order.
     var reordersSectors = false
+    /// Whether every second client is slow to read its replies.
+    var hasSlowClients = false
+    /// The rate limit of a tenant that owns the sequential nodes; 0 for no tenant.
+    var tenantRequestsPerSecond = 0
+    /// 0 for no limit.
+    var memoryLimitBytes = 0
     /// When the clients start. Until then the ensemble has no transaction.
     var firstClientAt = 0
     /// Whether observers connect to followers instead of the leader.
@@ -251,6 +257,16 @@ package struct Knobs: Sendable {
             !(reconfigures || grows || losesDisks || damagesFiles || observerMasters)
         else { return }
         (addsVoterByHand, removesVoterByHand) = pick((true, false), (false, true))
+    }
+
+    /// Draws the limits that make clients wait, or refuse their writes.
+    mutating func drawBudgets(_ random: inout SeededRandom) {
+        hasSlowClients = random.below(3) == 0
+        if random.below(4) == 0, !hasOnlyLoad { tenantRequestsPerSecond = 1 + random.below(20) }
+        // Small enough for the tree to fill up, or for large values to fill the buffers.
+        if random.below(4) == 0 {
+            memoryLimitBytes = hasOnlyLoad ? 100_000 : 30_000 + random.below(30_000)
+        }
     }
 
     /// The size of a large value. It exceeds the size of the small requests that `RequestThrottle`

@@ -75,6 +75,8 @@ extension Knobs {
             "linkQueueBytes": \.linkQueueBytes, "snapshotMicroseconds": \.snapshotMicroseconds,
             "leaderMicrosecondsPerByte": \.leaderMicrosecondsPerByte,
             "learnerMicrosecondsPerByte": \.learnerMicrosecondsPerByte,
+            "tenantRequestsPerSecond": \.tenantRequestsPerSecond,
+            "memoryLimitBytes": \.memoryLimitBytes,
         ]
     }
 
@@ -94,7 +96,7 @@ extension Knobs {
             "hasIdleClient": \.hasIdleClient, "keeperExtensions": \.keeperExtensions,
             "reordersSectors": \.reordersSectors, "addsVoterByHand": \.addsVoterByHand,
             "removesVoterByHand": \.removesVoterByHand,
-            "reconfiguresAtRandom": \.reconfiguresAtRandom,
+            "reconfiguresAtRandom": \.reconfiguresAtRandom, "hasSlowClients": \.hasSlowClients,
         ]
     }
 

@@ -25,6 +25,7 @@ enum SimulationEvent {
     // Clients.
     case outbox(ConnectionID, Int, life: Int)
     case arriveMore(Wire)
+    case writable(Wire)
     case client(Int)
     // Events that the simulator itself triggers.
     case injectFault
@@ -57,6 +58,7 @@ enum SimulationEvent {
         case .arriveMore: 19
         case .listen: 21
         case .probe: 22
+        case .writable: 23
         }
     }
 
@@ -69,7 +71,8 @@ enum SimulationEvent {
             member
         case .vote(_, let to): to
         case .voterLost(_, let member, _): member
-        case .opened(let wire), .announce(let wire), .unpark(let wire), .arriveMore(let wire):
+        case .opened(let wire), .announce(let wire), .unpark(let wire), .arriveMore(let wire),
+            .writable(let wire):
             wire[.acceptor].node
         case .arrive(let wire, let side): wire[side].node
         case .resume, .dialed, .client, .injectFault, .scripted, .inspect, .probe: nil

@@ -3,7 +3,7 @@ import AviaryWire
 import NIOCore
 import Zab
 
-/// A server's end of its clients' connections, modelled on `ClientConnectionHandler`.
+/// A server's end of its clients' connections.
 extension Simulator {
     func accept(client wire: Wire, at server: LiveServer) -> Bool {
         let remote = RemoteAddress(host: "127.0.0.1", port: wire.id)
@@ -21,46 +21,75 @@ extension Simulator {
         step(server) { core, _, effects in core.disconnect(id, into: &effects) }
     }
 
+    /// Passes on what has arrived, if the core wants it, and gives the connection a turn.
     func readFromClient(_ wire: Wire, _ server: LiveServer) {
         guard let id = wire.connection, !wire[.acceptor].isGone, !refusesEarly(wire, server) else {
             return
         }
         server.inherited.remove(wire.session)
         let before = server.core.statistics.packetsReceived
-        var input = wire[.acceptor].input
-        wire[.acceptor].input = ByteBuffer()
+        var input =
+            wire.wantsInput ? exchange(&wire[.acceptor].input, with: ByteBuffer()) : ByteBuffer()
+        let hasInput = input.readableBytes > 0
         step(server) { core, now, effects in
-            core.receive(&input, on: id, at: now, into: &effects)
+            core.receive(&input, on: id, takesTurn: wire.unsentBytes == 0, at: now, into: &effects)
         }
-        wire[.acceptor].input = input
-        if server.core.statistics.packetsReceived > before {
+        if hasInput, server.core.statistics.packetsReceived > before {
             noteClientContact(of: wire, at: server)
         }
-        take(server.core.takeOutbox(of: id, at: members[server.member].now(at: now)), wire, server)
+        sendOutbox(of: id, wire, server)
     }
 
     func emptyOutbox(of id: ConnectionID, _ server: LiveServer) {
         guard server.core.isListed(id),
             let wire = server.clients.first(where: { $0.connection == id })
         else { return }
-        take(server.core.takeOutbox(of: id, at: members[server.member].now(at: now)), wire, server)
-    }
-
-    private func take(_ outbox: Outbox, _ wire: Wire, _ server: LiveServer) {
-        send(outbox.bytes, from: .acceptor, on: wire)
-        switch outbox.next {
-        case .read, .wait: break
-        case .takeMore: schedule(.arriveMore(wire), in: 20)
-        case .close:
-            clientLost(wire, server)
-            close(wire, by: .acceptor)
+        if wire.unsentBytes > 0 {
+            reportBacklog(of: wire, server)
+        } else {
+            sendOutbox(of: id, wire, server)
         }
     }
 
-    /// Processes the frames that are still in the driver's input buffer.
+    func reportBacklog(of wire: Wire, _ server: LiveServer) {
+        guard let id = wire.connection, !wire[.acceptor].isGone else { return }
+        let report = BacklogReport(unsentBytes: wire.unsentBytes)
+        step(server) { core, now, effects in core.report(report, of: id, at: now, into: &effects) }
+        sendOutbox(of: id, wire, server)
+    }
+
+    private func sendOutbox(of id: ConnectionID, _ wire: Wire, _ server: LiveServer) {
+        let outbox = server.core.takeOutbox(of: id, at: members[server.member].now(at: now))
+        setTimer(server)
+        send(outbox.bytes, from: .acceptor, on: wire)
+        wire.wantsInput = outbox.wantsInput
+        if outbox.next == .close {
+            clientLost(wire, server)
+            close(wire, by: .acceptor)
+        } else if outbox.bytes.readableBytes > 0, knobs.hasSlowClients,
+            wire[.initiator].node % 2 == 0
+        {
+            // A slow client's socket takes nothing more until a while after the last write.
+            statistics[.backlogs] += 1
+            wire.unsentBytes = outbox.bytes.readableBytes
+            schedule(.writable(wire), in: upTo(min(knobs.tick / 4, 50_000)))
+            reportBacklog(of: wire, server)
+        } else if outbox.next == .takeMore
+            || wire.wantsInput && wire[.acceptor].input.readableBytes > 0
+        {
+            schedule(.arriveMore(wire), in: 20)
+        }
+    }
+
     func takeMore(_ wire: Wire) {
         guard let server = live(wire[.acceptor].node, wire[.acceptor].life) else { return }
         readFromClient(wire, server)
+    }
+
+    func becameWritable(_ wire: Wire) {
+        guard let server = live(wire[.acceptor].node, wire[.acceptor].life) else { return }
+        wire.unsentBytes = 0
+        reportBacklog(of: wire, server)
     }
 
     // MARK: Session activity

@@ -236,12 +236,13 @@ extension Simulator {
         case .readOnlyBegun:
             note("\(id) serves clients that only read")
             statistics[.readOnlySpells] += 1
+        case .treeFull: statistics[.fullTrees] += 1
         case .quorum(let report):
             note("\(id) reports \(report)")
             judge(report, of: server)
             checkUndisturbed(report, of: server)
         case .quotaExceeded, .roleChanged, .sequenceNumbers, .connectionEnded, .sessionExpired,
-            .audited, .treeChanged, .loginFailed, .kerberosToken, .treeFull, .multiReadRefused,
+            .audited, .treeChanged, .loginFailed, .kerberosToken, .multiReadRefused,
             .extensionsBlocked, .supportersChanged:
             break
         }

@@ -58,14 +58,15 @@ final class FuzzClient {
     func deliver(_ bytes: [UInt8]) {
         if isClosed { return }
         pending.writeBytes(bytes)
-        pump()
+        pump(ByteBuffer(bytes: bytes))
     }
 
-    private func pump() {
-        var rounds = 0
+    private func pump(_ arrived: ByteBuffer = ByteBuffer()) {
+        var (rounds, input) = (0, arrived)
         repeat {
             let before = pending
-            let outbox = server.receive(&pending, on: id)
+            let outbox = server.receive(&input, on: id)
+            pending.moveReaderIndex(to: pending.writerIndex - outbox.inputBytes)
             note(before)
             take(outbox, pumps: false)
             rounds += 1

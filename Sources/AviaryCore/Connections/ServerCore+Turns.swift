@@ -1,0 +1,212 @@
+import AviaryWire
+import DequeModule
+package import NIOCore
+
+/// How a request whose turn has come is treated.
+enum Admission: Equatable {
+    case admit
+    /// The request is rejected; the error is sent after the replies to earlier requests.
+    case refuse(ZooKeeperError)
+    /// The client has not authenticated as required, so its connection is closed.
+    case unauthenticated
+}
+
+/// The calls that a driver makes for a client's socket. It follows each with `takeOutbox`.
+extension ServerCore {
+    /// Takes all bytes of a socket read, and gives the connection a turn. Without bytes, it
+    /// continues with earlier requests.
+    ///
+    /// - Parameter takesTurn: false if the socket is unwritable, or other connections come first.
+    package mutating func receive(
+        _ bytes: inout ByteBuffer, on id: ConnectionID, takesTurn: Bool = true, at now: Now,
+        into output: inout StepEffects
+    ) {
+        enter(&output, at: now)
+        defer { leave(&output) }
+        defer { bytes.moveReaderIndex(to: bytes.writerIndex) }
+        context.turnWork = 0
+        let slot = id.slot
+        guard connections.contains(id), connections[slot].phase != .closing else { return }
+        // Frames that were read earlier do not renew a session, unless they have kept the server
+        // from reading the client's pings.
+        let isAlive = bytes.readableBytes > 0 || !connections[slot].flow.isReading
+        let hasAdvanced = takesTurn && takeTurn(with: &bytes, on: slot)
+        if !takesTurn { connections.postpone(&bytes, on: slot, &context) }
+        if isAlive, hasAdvanced || connections[slot].flow.pause != nil {
+            sessions.touch(connections[slot].session, at: now)
+            if connections[slot].flow.pause == .memory {
+                var reply = exchange(&connections[slot].flow.outbox, with: ByteBuffer())
+                let since = connections[slot].flow.pausedAt
+                connections[slot].answerPingEarly(
+                    waitingSince: since, tree.lastProcessedZxid, to: &reply, &context)
+                connections[slot].flow.outbox = reply
+            }
+        }
+    }
+
+    package mutating func report(
+        _ report: BacklogReport, of id: ConnectionID, at now: Now, into output: inout StepEffects
+    ) {
+        enter(&output, at: now)
+        defer { leave(&output) }
+        if connections.contains(id) { connections.record(report, of: id.slot, &context) }
+    }
+
+    /// The bytes to send to a client now, and what the driver does with the connection next. While
+    /// the socket is unwritable there are no bytes, and the connection stays listed.
+    package mutating func takeOutbox(of id: ConnectionID, at now: Now) -> Outbox {
+        context.now = now
+        return connections.contains(id)
+            ? connections.takeOutbox(of: id.slot, &context) : Outbox(next: .close)
+    }
+
+    /// Whether the driver has yet to take a connection's outbox.
+    package func isListed(_ id: ConnectionID) -> Bool {
+        connections.contains(id) && connections[id.slot].flow.isListed
+    }
+
+    /// - Returns: whether a frame was processed.
+    private mutating func takeTurn(with bytes: inout ByteBuffer, on slot: UInt32) -> Bool {
+        var reply = exchange(&connections[slot].flow.outbox, with: ByteBuffer())
+        let isOverdue =
+            !connections[slot].flow.overdue.isEmpty
+            && !connections[slot].flow.buffers.blocksRequests
+        if isOverdue {
+            database.answerOverdue(on: slot, reply: &reply, &connections, &context)
+            finishLocalClose(on: slot)
+        }
+        // Usually nothing is left from an earlier read, and the frames are parsed where they are.
+        let isQueued = !connections[slot].flow.input.isEmpty
+        var front: ByteBuffer?
+        if isQueued {
+            connections.postpone(&bytes, on: slot, &context)
+            connections[slot].flow.demand = ConnectionFlow.Demand()
+            front = connections[slot].flow.input.front()
+        }
+        let frames = front ?? bytes
+        let (consumed, obstacle) = takeFrames(in: frames.readableBytesSpan, on: slot, reply: &reply)
+        swap(&reply, &connections[slot].flow.outbox)
+        context.statistics.bytesReceived += consumed
+        context.turnWork += exchange(&connections[slot].flow.unchargedWork, with: 0)
+        if connections[slot].phase == .closing { return true }
+        if isQueued || consumed < bytes.readableBytes {
+            if isQueued {
+                connections[slot].flow.input.removeFirst(consumed)
+            } else {
+                bytes.moveReaderIndex(forwardBy: consumed)
+            }
+            connections[slot].flow.input.append(&bytes)
+            connections.endTurn(of: slot, at: obstacle, hasAdvanced: consumed > 0, &context)
+        }
+        if connections[slot].flow.buffers.hasPieces, consumed > 0 || isOverdue {
+            connections.queueOutbox(of: slot, &context)
+            connections[slot].flow.buffers.endTurn()
+        }
+        return consumed > 0
+    }
+
+    /// - Returns: the number of bytes consumed, and what the next complete frame has to wait for.
+    private mutating func takeFrames(in bytes: RawSpan, on slot: UInt32, reply: inout ByteBuffer)
+        -> (Int, ConnectionFlow.Pause?)
+    {
+        var offset = 0
+        var prefetched = tree.nodeCount < LookupBatch.minimumNodes ? bytes.byteCount : 0
+        let hasTenants = !connections.tenants.isEmpty
+        let mayRefuse =
+            hasTenants || !settings.requiredSchemes.isEmpty || connections.isLate(slot, &context)
+        do throws(WireError) {
+            while connections[slot].phase != .closing,
+                let range = connections.nextFrame(in: bytes, from: offset, on: slot, &context)
+            {
+                let frame = bytes.extracting(range)
+                if let pause = connections.obstacle(
+                    to: frame, after: reply.readableBytes, on: slot, database.tree, &context)
+                {
+                    return (offset, pause)
+                }
+                if hasTenants, isDelayedByRate(frame, on: slot, reply: &reply) {
+                    return (offset, .rate)
+                }
+                let admission = mayRefuse ? verdict(on: frame, slot) : .admit
+                if offset >= prefetched { prefetched = prefetch(bytes, from: offset) }
+                if range.count > SetWatchesCursor.sliceBytes,
+                    applySliceOfSetWatches(frame, admission, on: slot, reply: &reply)
+                {
+                    return (offset, .turn)
+                }
+                context.statistics.packetsReceived += 1
+                connections[slot].statistics.received += 1
+                let replyStart = reply.writerIndex
+                switch connections[slot].phase {
+                case .established: try request(frame, admission, on: slot, reply: &reply)
+                case .new:
+                    context.turnWork += Self.workPerHandshake
+                    try handshake(frame, on: slot, reply: &reply)
+                case .establishing, .ending, .closing, .departed, .vacant: break
+                }
+                let moved = range.count + reply.writerIndex - replyStart
+                context.turnWork += Self.workPerFrame + moved / StepContext.bytesPerWork
+                if hasTenants {
+                    connections.tenants.charge(
+                        requestBytes: moved, on: &connections.slots[Int(slot)], at: now)
+                }
+                offset = range.upperBound
+            }
+        } catch {
+            connections.close(slot, .malformed(error), &context)
+        }
+        return (connections[slot].phase == .closing ? bytes.byteCount : offset, nil)
+    }
+
+    /// - Returns: the offset after the requests whose nodes were prefetched.
+    @inline(never)
+    private func prefetch(_ bytes: RawSpan, from offset: Int) -> Int {
+        let batch = LookupBatch(bytes, from: offset, hasher: tree.hasher)
+        tree.prefetch(batch)
+        return batch.end
+    }
+
+    private static let workPerFrame = 8
+    private static let workPerHandshake = 100
+
+    private mutating func verdict(on frame: RawSpan, _ slot: UInt32) -> Admission {
+        var reader = JuteReader(frame)
+        guard connections[slot].phase == .established,
+            let header = try? RequestHeader(from: &reader)
+        else { return .admit }
+        let code = OpCode(rawValue: header.type)
+        if code?.kind == .authentication { return .admit }
+        if connections[slot].lacksIdentity(in: settings.requiredSchemes) { return .unauthenticated }
+        if connections.isLate(slot, &context), code != .ping, code != .closeSession {
+            context.statistics.throttledOperations += 1
+            return .refuse(.throttledOp)
+        }
+        let isOver = connections.tenants.refusesRequest(
+            code, on: &connections.slots[Int(slot)], database.access)
+        return isOver ? .refuse(.quotaExceeded) : .admit
+    }
+
+    /// Applies the next slice of a long setWatches, unless it is the last one or is malformed.
+    ///
+    /// - Returns: true if the frame must stay in the input queue until the connection's next
+    ///   turn.
+    private mutating func applySliceOfSetWatches(
+        _ frame: RawSpan, _ admission: Admission, on slot: UInt32, reply: inout ByteBuffer
+    ) -> Bool {
+        let begun = connections[slot].setWatchesCursor.take()
+        var reader = JuteReader(frame)
+        guard admission == .admit, connections[slot].phase == .established,
+            connections[slot].flow.waiting.isEmpty, let header = try? RequestHeader(from: &reader),
+            let code = OpCode(rawValue: header.type), code.setsWatches
+        else { return false }
+        var cursor = begun ?? SetWatchesCursor(code, at: now)
+        defer { connections[slot].setWatchesCursor = cursor }
+        guard !cursor.isAtLastSlice(of: reader.remaining),
+            let slice = try? cursor.nextSlice(of: reader)
+        else { return false }
+        database.rearm(slice, on: slot, reply: &reply, &connections, &context)
+        connections[slot].answerPingEarly(
+            waitingSince: cursor.begunAt, tree.lastProcessedZxid, to: &reply, &context)
+        return true
+    }
+}
