@@ -32,21 +32,14 @@ package struct WatchSummary: Hashable, Sendable {
 ///
 /// Source: DataTree's two WatchManagers, ZooKeeper 3.9.5, which are merged into one table here.
 package struct WatchTable: Sendable {
-    private struct Watcher: Sendable {
-        let slot: UInt32
-        var modes: WatchModes
-        let tenants: TenantPair
-    }
-
     private struct WatchedPath: Sendable {
         let path: [UInt8]
         let hash: UInt32
         /// The watchers that `WatchSummary` counts.
         var dataCount: Int32 = 0
-        /// Sorted by slot.
-        var watchers: [Watcher]
+        var watchers = WatcherList()
 
-        static let vacant = WatchedPath(path: [], hash: 0, watchers: [])
+        static let vacant = WatchedPath(path: [], hash: 0)
     }
 
     private var paths: ContiguousArray<WatchedPath> = []
@@ -78,21 +71,18 @@ package struct WatchTable: Sendable {
         _ modes: WatchModes, at path: RawSpan, slot: UInt32, tenants: TenantPair = .none
     ) -> UInt32? {
         let number = numberOrNew(path)
-        let (position, known) = place(of: slot, at: number)
-        if let known {
-            change(number, position, to: known.union(modes))
+        if let known = paths[Int(number)].watchers[slot] {
+            change(known, at: number, to: known.modes.union(modes))
             return nil
         }
-        paths[Int(number)].watchers.insert(
-            Watcher(slot: slot, modes: [], tenants: tenants), at: position)
         tenantCounts.add(1, to: tenants)
-        change(number, position, to: modes)
+        change(Watcher(slot: slot, modes: [], tenants: tenants), at: number, to: modes)
         return number
     }
 
     /// The kinds of watch that a connection has at a path.
     func modes(at path: RawSpan, slot: UInt32) -> WatchModes {
-        find(path).flatMap { place(of: slot, at: $0).modes } ?? []
+        find(path).flatMap { paths[Int($0)].watchers[slot]?.modes } ?? []
     }
 
     mutating func remove(_ modes: WatchModes, at path: RawSpan, slot: UInt32) {
@@ -111,7 +101,7 @@ package struct WatchTable: Sendable {
 
     /// Whether this connection still has a watch on the path id that `add` returned.
     func isLive(_ number: UInt32, slot: UInt32) -> Bool {
-        number < paths.count && place(of: slot, at: number).modes != nil
+        number < paths.count && paths[Int(number)].watchers[slot] != nil
     }
 
     // MARK: Firing
@@ -144,21 +134,20 @@ package struct WatchTable: Sendable {
     private mutating func collect(
         _ number: UInt32, _ modes: WatchModes, _ spent: WatchModes, into slots: inout [UInt32]
     ) {
-        let watchers = paths[Int(number)].watchers
-        var fired = 0
+        let watchers = paths[Int(number)].watchers.all
         for watcher in watchers where !watcher.modes.isDisjoint(with: modes) {
             slots.append(watcher.slot)
-            fired += 1
         }
-        if fired == 0 { return }
-        var left: [Watcher] = []
+        if watchers.allSatisfy({ $0.modes.isDisjoint(with: spent) }) { return }
+        var left = WatcherList()
         for watcher in watchers {
             let rest = watcher.modes.subtracting(spent)
             recount(number, watcher.slot, from: watcher.modes, to: rest)
             if rest.isEmpty {
                 tenantCounts.add(-1, to: watcher.tenants)
             } else {
-                left.append(Watcher(slot: watcher.slot, modes: rest, tenants: watcher.tenants))
+                left[watcher.slot] = Watcher(
+                    slot: watcher.slot, modes: rest, tenants: watcher.tenants)
             }
         }
         paths[Int(number)].watchers = left
@@ -178,7 +167,7 @@ package struct WatchTable: Sendable {
                 let number = find(path.extracting(first: max(end, 1)))
             else { continue }
             let before = slots.count
-            for watcher in paths[Int(number)].watchers
+            for watcher in paths[Int(number)].watchers.all
             where watcher.modes.contains(.persistentRecursive) {
                 slots.append(watcher.slot)
             }
@@ -218,7 +207,7 @@ package struct WatchTable: Sendable {
 
     /// The slots of connections with a watch on exactly this path.
     func watchers(of path: RawSpan) -> [UInt32] {
-        find(path).map { paths[Int($0)].watchers.map(\.slot) } ?? []
+        find(path).map { paths[Int($0)].watchers.all.map(\.slot) } ?? []
     }
 
     /// Lists the watched paths from a position on, until about `count` watches are listed.
@@ -229,11 +218,11 @@ package struct WatchTable: Sendable {
     {
         var (position, budget) = (start, count)
         while position < paths.count, budget > 0 {
-            let watched = paths[position]
+            let (path, watchers) = (paths[position].path, paths[position].watchers.all)
             position += 1
-            budget -= 1 + watched.watchers.count
-            if watched.watchers.isEmpty { continue }
-            body(Path(watched.path), watched.watchers.map { ($0.slot, $0.modes) })
+            budget -= 1 + watchers.count
+            if watchers.isEmpty { continue }
+            body(Path(path), watchers.map { ($0.slot, $0.modes) })
         }
         return position < paths.count ? position : nil
     }
@@ -250,7 +239,7 @@ package struct WatchTable: Sendable {
     private mutating func numberOrNew(_ path: RawSpan) -> UInt32 {
         if let number = find(path) { return number }
         let hash = hasher.hash(path)
-        let entry = WatchedPath(path: [UInt8](copying: path), hash: hash, watchers: [])
+        let entry = WatchedPath(path: [UInt8](copying: path), hash: hash)
         let number: UInt32
         if let free = freeList.take(below: paths.count) {
             number = free
@@ -271,24 +260,22 @@ package struct WatchTable: Sendable {
     }
 
     private mutating func remove(_ modes: WatchModes, number: UInt32, slot: UInt32) {
-        guard case (let position, let known?) = place(of: slot, at: number) else { return }
-        change(number, position, to: known.subtracting(modes))
+        guard let known = paths[Int(number)].watchers[slot] else { return }
+        change(known, at: number, to: known.modes.subtracting(modes))
         if paths[Int(number)].watchers.isEmpty { vacate(number) }
     }
 
-    private mutating func change(_ number: UInt32, _ position: Int, to modes: WatchModes) {
-        let old = paths[Int(number)].watchers[position].modes
-        recount(number, paths[Int(number)].watchers[position].slot, from: old, to: modes)
+    private mutating func change(_ watcher: Watcher, at number: UInt32, to modes: WatchModes) {
+        let (slot, old) = (watcher.slot, watcher.modes)
+        recount(number, slot, from: old, to: modes)
         let isRecursive = modes.contains(.persistentRecursive)
         if isRecursive != old.contains(.persistentRecursive) {
             let path = paths[Int(number)].path
             countRecursive(path.raw, by: isRecursive ? 1 : -1)
         }
-        if modes.isEmpty {
-            tenantCounts.add(-1, to: paths[Int(number)].watchers.remove(at: position).tenants)
-        } else {
-            paths[Int(number)].watchers[position].modes = modes
-        }
+        if modes.isEmpty { tenantCounts.add(-1, to: watcher.tenants) }
+        paths[Int(number)].watchers[slot] =
+            modes.isEmpty ? nil : Watcher(slot: slot, modes: modes, tenants: watcher.tenants)
     }
 
     private mutating func recount(
@@ -316,18 +303,5 @@ package struct WatchTable: Sendable {
         let inData = modes.coversData ? 1 : 0
         let inChild = modes.isDisjoint(with: [.child, .persistent]) ? 0 : 1
         return inData + inChild
-    }
-
-    /// A connection's index among a path's watchers, or its insertion point; and its modes, if it
-    /// watches the path.
-    private func place(of slot: UInt32, at number: UInt32) -> (position: Int, modes: WatchModes?) {
-        let watchers = paths[Int(number)].watchers
-        var low = 0
-        var high = watchers.count
-        while low < high {
-            let middle = (low + high) / 2
-            if watchers[middle].slot < slot { low = middle + 1 } else { high = middle }
-        }
-        return (low, low < watchers.count && watchers[low].slot == slot ? watchers[low].modes : nil)
     }
 }
