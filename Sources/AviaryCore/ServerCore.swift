@@ -16,8 +16,7 @@ package struct ServerCore: ~Copyable, Sendable {
     var sessions: SessionLifecycle
     var pipeline: WritePipeline
     var authenticator: Authenticator
-    /// The tree limits that the other members have announced to this leader.
-    var learnerTreeLimits: [ServerID: Int] = [:]
+    var learnerTreeLimits = LearnerTreeLimits()
     var extensionSupport: ExtensionSupport
     var peer: QuorumPeer
     /// When the role last changed, or this server started; in monotonic milliseconds.

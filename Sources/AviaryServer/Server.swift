@@ -26,10 +26,11 @@ package struct Server: Sendable {
     ///
     /// - Parameters:
     ///   - adminService: serves the admin port; if nil, the port stays closed.
+    ///   - ownsProcess: whether the process's measured memory counts against the memory limit.
     ///   - failed: called after a fatal error, such as a permanent storage failure.
     package static func start(
         _ configuration: ServerConfiguration, admin adminService: (any AdminService.Type)? = nil,
-        logger: Logger,
+        ownsProcess: Bool = false, logger: Logger,
         failed: @escaping @Sendable (LaunchError) -> Void
     ) async throws(LaunchError) -> Server {
         OwnProcess.raiseFileLimit()
@@ -63,8 +64,9 @@ package struct Server: Sendable {
         let driver = ServerDriver(
             core: core, loops: Array(group.makeIterator()).map { $0 as any EventLoop }, disk: disk,
             logger: logger, reports: configuration.clientReports, auditLog: auditLog,
-            failed: failed)
+            ownsProcess: ownsProcess, failed: failed)
         driver.refreshMemoryLimit()
+        driver.reportOversizedTree()
         let words = FourLetterWords(
             whitelist: configuration.answeredWords,
             Monitor(driver, ConfigurationText(configuration, [tls?.context, memberTLS?.context])))

@@ -18,6 +18,8 @@ extension ServerDriver {
     func snapshotInstalled() {
         loops[0].execute {
             self.enter { core, effects, now in core.snapshotInstalled(at: now, into: &effects) }
+            self.refreshMemoryLimit()
+            self.reportOversizedTree()
         }
     }
 

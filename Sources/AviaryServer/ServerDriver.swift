@@ -65,17 +65,22 @@ final class ServerDriver: Sendable {
     private let voterNotices = Mutex(NoticePace(perMinute: 1))
     private let lastWaiting = Mutex<QuorumPeer.Waiting?>(nil)
     private let lastLoss = Mutex<Zxid?>(nil)
+    /// The memory limit, and the bytes logged since the memory was last measured.
+    let memoryGauge = Mutex((limitBytes: Int.max, loggedBytes: 0))
+    /// False if the process's memory also belongs to an application.
+    let ownsProcess: Bool
     /// Called on a fatal error.
     private let failed: @Sendable (LaunchError) -> Void
 
     init(
         core: consuming sending ServerCore, loops: [any EventLoop], disk: DiskThreads,
         logger: Logger, reports: ClientReports = ClientReports(),
-        auditLog: AuditLog? = nil,
+        auditLog: AuditLog? = nil, ownsProcess: Bool = false,
         failed: @escaping @Sendable (LaunchError) -> Void
     ) {
         clientReports = Mutex(reports)
         self.auditLog = auditLog
+        self.ownsProcess = ownsProcess
         precondition(loops.count <= Int(UInt8.max), "a loop's number is kept in a byte")
         self.loops = loops
         self.disk = disk

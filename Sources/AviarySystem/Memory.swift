@@ -68,9 +68,20 @@ package struct Memory: Sendable {
     }
 
     package static var processBytes: (virtual: Int, resident: Int)? {
+        sizes.map { ($0[0], $0[1]) }
+    }
+
+    /// The memory that counts against a limit: the resident pages that no file backs. `ulimit -d`
+    /// also counts pages that were never touched, or were returned to the system.
+    package static func usedBytes(of limit: Int) -> Int? {
+        sizes.map { max($0[1] - $0[2], $0[5] - (OwnProcess.dataLimit - limit)) }
+    }
+
+    /// In bytes: virtual, resident, file-backed, code, libraries, and data.
+    private static var sizes: [Int]? {
         guard let text = try? readTextFile("/proc/self/statm") else { return nil }
-        let pages = text.split(separator: " ").prefix(2).compactMap { Int($0) }
-        return pages.count == 2 ? (pages[0] * pageBytes, pages[1] * pageBytes) : nil
+        let pages = text.split(separator: " ").prefix(6).compactMap { Int($0) }
+        return pages.count == 6 ? pages.map { $0 * pageBytes } : nil
     }
 
     /// The machine's physical memory.

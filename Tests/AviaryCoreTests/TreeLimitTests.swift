@@ -51,10 +51,48 @@ struct TreeLimitTests {
         #expect(errors.first == 0 && errors.last == Self.full)
     }
 
+    @Test func `a tree that is already above its limit has one reserve for locks`() {
+        let harness = CoreHarness()
+        let client = harness.client()
+        for number in 0..<100 { _ = client.create("/n\(number)", value) }
+        let errors = (0..<100).map { number in
+            harness.core.limitMemory(to: 500_000, into: &harness.effects)
+            return client.create("/e\(number)", flags: 1)?.error
+        }
+        #expect(errors.first == 0 && errors.last == Self.full)
+        #expect(client.create("/more")?.error == Self.full)
+    }
+
+    @Test
+    func `measured memory stops growth, and deletes allow it while the process does not grow`() {
+        let harness = CoreHarness()
+        let client = harness.client()
+        func create(_ number: Int, using bytes: Int) -> Int32? {
+            harness.core.limitMemory(to: 1_000_000, usedBytes: bytes, into: &harness.effects)
+            return client.create("/n\(number)", value)?.error
+        }
+        #expect((0..<30).allSatisfy { create($0, using: 500_000) == 0 })
+        #expect(create(30, using: 880_000) == Self.full)
+        #expect(client.create("/lock", flags: 1)?.error == 0)
+        for number in 0..<20 { _ = client.delete("/n\(number)") }
+        #expect((0..<10).allSatisfy { create($0, using: 880_000) == 0 })
+        #expect(create(10, using: 890_000) == Self.full)
+        #expect(create(10, using: 600_000) == 0)
+    }
+
+    @Test func `a voter's measured limit ends with its link, and its share does not`() {
+        var limits = LearnerTreeLimits()
+        for bytes in [5000, 2000] { limits.note(bytes, of: ServerID(1), over: LinkID(1)) }
+        #expect(limits.lowest(of: [ServerID(1)], own: nil)?.bytes == 2000)
+        limits.disconnect(LinkID(1))
+        #expect(limits.lowest(of: [ServerID(1)], own: nil)?.bytes == 5000)
+    }
+
     @Test func `writes in flight count against the tree limit`() {
         let harness = CoreHarness { $0.memoryLimitBytes = 50_000_000 }
         let client = harness.client()
-        harness.core.pipeline.limitTree(to: TreeLimit(bytes: 30_000, server: ServerID(1)))
+        harness.core.pipeline.limitTree(
+            to: TreeLimit(bytes: 30_000, server: ServerID(1)), treeBytes: 0)
         harness.persistsAtOnce = false
         for number in 0..<20 { client.send(.create) { $0.writeCreate("/n\(number)", value) } }
         harness.persist()

@@ -15,6 +15,10 @@ package struct MemoryBudget: Hashable, Sendable {
     package let treeBytes: Int?
     /// The tree's share of the memory limit, whether or not `treeBytes` enforces that share.
     private let treeShareBytes: Int
+    var measured = MeasuredMemory()
+
+    /// `treeBytes`, or less if the measured memory leaves no room for that.
+    var currentTreeBytes: Int? { treeBytes.map { min($0, measured.treeLimitBytes) } }
 
     /// - Parameter limitBytes: 0 if it is unknown.
     package init(limitBytes: Int, _ settings: ServerSettings) {
@@ -39,12 +43,15 @@ package struct MemoryBudget: Hashable, Sendable {
 
     /// The tree's caches may borrow a quarter of the share that the tree does not use.
     func cacheBytes(treeBytes: Int) -> Int {
-        min(max(0, treeShareBytes - treeBytes) / 4, Self.maximumCacheBytes)
+        min(
+            max(0, min(treeShareBytes, measured.treeLimitBytes) - treeBytes) / 4,
+            Self.maximumCacheBytes)
     }
 
     /// Above this many buffered bytes, even a client that is still reading its replies may be
     /// disconnected. Backlogs may borrow half of the memory that the tree does not use.
     func ceilingBytes(treeBytes: Int) -> Int {
-        max(bufferBytes, ((limitBytes ?? 0) - Self.processBytes - treeBytes) / 2)
+        let unused = (limitBytes ?? 0) - Self.processBytes - treeBytes
+        return min(max(bufferBytes, unused / 2), measured.bufferLimitBytes)
     }
 }

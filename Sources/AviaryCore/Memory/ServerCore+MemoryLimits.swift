@@ -9,17 +9,26 @@ extension ServerCore {
     package var treeLimit: TreeLimit? { pipeline.preparer.treeLimit }
 
     /// Sets the memory limit, which may change while the server runs.
-    package mutating func limitMemory(to bytes: Int, into output: inout StepEffects) {
+    ///
+    /// - Parameter usedBytes: the measured memory of the process, if it counts against the limit.
+    package mutating func limitMemory(
+        to bytes: Int, usedBytes: Int? = nil, into output: inout StepEffects
+    ) {
         enter(&output)
         defer { leave(&output) }
-        let budget = MemoryBudget(limitBytes: bytes, settings)
-        if budget == connections.buffers.budget { return }
-        connections.buffers.budget = budget
+        var budget = MemoryBudget(limitBytes: bytes, settings)
+        if let usedBytes {
+            budget.measured = memoryBudget.measured
+            budget.measured.record(
+                usedBytes: usedBytes - bufferedBytes, treeBytes: tree.memoryBytes, limitBytes: bytes
+            )
+        }
+        let former = exchange(&connections.buffers.budget, with: budget)
         updateCeiling()
-        connections.buffers.deadline = min(
-            connections.buffers.deadline, now.monotonicMilliseconds + 1)
         updateTreeLimit()
-        announceTreeLimit()
+        if budget.currentTreeBytes != former.currentTreeBytes {
+            announce(treeLimit: budget.currentTreeBytes)
+        }
         connections.grantMemory(&context)
     }
 
@@ -40,35 +49,27 @@ extension ServerCore {
     /// Discards the limits that learners have reported, and reports this server's limit to its
     /// leader. Call when the role has changed.
     mutating func exchangeTreeLimits() {
-        learnerTreeLimits = [:]
+        learnerTreeLimits = LearnerTreeLimits()
         updateTreeLimit()
-        announceTreeLimit()
-    }
-
-    /// Records a member's tree size limit. A voter's limit still applies while it is disconnected,
-    /// because the tree must fit when it rejoins.
-    mutating func noteTreeLimit(_ bytes: Int, of server: ServerID) {
-        learnerTreeLimits[server] = bytes > 0 ? bytes : nil
-        updateTreeLimit()
+        announce(treeLimit: memoryBudget.treeBytes)
+        if memoryBudget.currentTreeBytes != memoryBudget.treeBytes {
+            announce(treeLimit: memoryBudget.currentTreeBytes)
+        }
     }
 
     mutating func updateTreeLimit() {
-        var limits =
-            connections.buffers.budget.treeBytes.map {
-                [TreeLimit(bytes: $0, server: settings.server)]
-            } ?? []
-        for voter in ensemble?.voters ?? [] {
-            guard let bytes = learnerTreeLimits[voter] else { continue }
-            limits.append(TreeLimit(bytes: bytes, server: voter))
+        let own = memoryBudget.currentTreeBytes.map {
+            TreeLimit(bytes: $0, server: settings.server)
         }
-        let lowest = limits.min { $0.bytes < $1.bytes }
-        pipeline.limitTree(to: settings.refusesGrowthWhenFull ? lowest : nil)
+        let lowest = learnerTreeLimits.lowest(of: ensemble?.voters ?? [], own: own)
+        pipeline.limitTree(
+            to: settings.refusesGrowthWhenFull ? lowest : nil, treeBytes: tree.memoryBytes)
     }
 
-    private mutating func announceTreeLimit() {
-        guard case .following = role, peer.followsAviary,
-            connections.buffers.budget.limitBytes != nil
-        else { return }
-        drive(.forward(.treeLimit(Int64(connections.buffers.budget.treeBytes ?? 0))))
+    private mutating func announce(treeLimit bytes: Int?) {
+        guard case .following = role, peer.followsAviary, memoryBudget.limitBytes != nil else {
+            return
+        }
+        drive(.forward(.treeLimit(Int64(bytes ?? 0))))
     }
 }

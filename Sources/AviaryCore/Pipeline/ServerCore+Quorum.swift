@@ -75,7 +75,7 @@ extension ServerCore {
 
     /// Passes an event to the quorum peer, and executes the resulting effects.
     mutating func drive(_ event: QuorumPeer.Event) {
-        if case .learnerLost(let link) = event { learnerWindows.remove(link) }
+        if case .learnerLost(let link) = event { forgetLearner(link) }
         var ordered = spareEffects.popLast() ?? []
         peer.step(
             event, at: Instant(milliseconds: now.monotonicMilliseconds), into: &ordered)
@@ -94,8 +94,9 @@ extension ServerCore {
             case .configured(let membership): configure(membership)
             case .report(let report): context.effects.notices.append(.quorum(report))
             case .changed(let role): changed(to: role)
-            case .receivedFromLearner(.treeLimit(let bytes), let server, _):
-                noteTreeLimit(Int(bytes), of: server)
+            case .receivedFromLearner(.treeLimit(let bytes), let server, let link):
+                learnerTreeLimits.note(Int(bytes), of: server, over: link)
+                updateTreeLimit()
             case .receivedFromLearner(let message, let server, let link):
                 receive(message, from: server, over: link)
             case .receivedFromLeader(let message):
@@ -109,13 +110,19 @@ extension ServerCore {
             case .installSnapshot:
                 context.effects.disk.append(.installSnapshot(snapshotOfIncoming()))
             case let other:
-                if case .disconnectLearner(let link) = other { learnerWindows.remove(link) }
+                if case .disconnectLearner(let link) = other { forgetLearner(link) }
                 context.pass(on: other, database.tree)
             }
         }
         let isLarge = ordered.capacity * MemoryLayout<QuorumPeer.Effect>.stride > Capacity.bytesKept
         if !isLarge { spareEffects.append(consume ordered) }
         if isSnapshotDue { orderSnapshot(rollingLog: true) }
+    }
+
+    private mutating func forgetLearner(_ link: LinkID) {
+        learnerWindows.remove(link)
+        learnerTreeLimits.disconnect(link)
+        updateTreeLimit()
     }
 
     /// The sessions that were active on this server and on its observers.

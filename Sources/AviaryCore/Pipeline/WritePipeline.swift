@@ -26,7 +26,9 @@ struct WritePipeline: ~Copyable, Sendable {
         inFlight.contains { $0.session == session && (code == nil || $0.caller.request == code) }
     }
 
-    mutating func limitTree(to limit: TreeLimit?) { preparer.limitTree(to: limit) }
+    mutating func limitTree(to limit: TreeLimit?, treeBytes: Int) {
+        preparer.limitTree(to: limit, treeBytes: treeBytes)
+    }
 
     // MARK: Preparing
 

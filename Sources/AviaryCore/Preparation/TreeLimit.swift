@@ -14,11 +14,13 @@ extension WritePreparer {
     private static let reservesPerLimit = 32
     private static let maximumReservedWriteBytes = 2048
 
-    /// Sets the tree's size limit. A change resets the rate limit on notices, so that the first
-    /// write rejected under the new limit is reported immediately.
-    mutating func limitTree(to limit: TreeLimit?) {
-        if limit != treeLimit { fullNotices = NoticePace(perMinute: 1) }
+    /// Sets the tree's size limit. A substantial change resets the rate limit on notices, so that
+    /// the first write rejected under the new limit is reported immediately.
+    mutating func limitTree(to limit: TreeLimit?, treeBytes: Int) {
+        let (old, new) = (treeLimit?.bytes ?? .max, limit?.bytes ?? .max)
+        if abs(new - old) > old / 8 { fullNotices = NoticePace(perMinute: 1) }
         treeLimit = limit
+        reserveStartBytes = max(new, min(reserveStartBytes, treeBytes))
     }
 
     /// Accounts for the memory that an operation adds, or rejects the operation if the tree is
@@ -35,8 +37,8 @@ extension WritePreparer {
         if bytes > 0, let limit = treeLimit, node.isCounted || !Self.isBelowMembers(path) {
             growth.forget(upTo: tree.lastProcessedZxid)
             let wanted = tree.memoryBytes + growth.memoryBytes + bytes
-            let excess = wanted - limit.bytes
-            if excess > 0, excess > reserve(for: node, growing: bytes, of: limit.bytes) {
+            let isInReserve = wanted - reserveStartBytes <= limit.bytes / Self.reservesPerLimit
+            if wanted > limit.bytes, !(isInReserve && mayUseReserve(node, growing: bytes)) {
                 refusedGrowthCount += 1
                 if fullNotices.admits(at: requester.time) {
                     notices.append(.treeFull(bytes: wanted - bytes, wanted: bytes, limit: limit))
@@ -53,10 +55,10 @@ extension WritePreparer {
         [UInt8](copying: path).starts(with: ReservedPath.config.bytes + [UInt8(ascii: "/")])
     }
 
-    private func reserve(for node: NodeState, growing bytes: Int, of limit: Int) -> Int {
+    private func mayUseReserve(_ node: NodeState, growing bytes: Int) -> Bool {
         let isEphemeral = node.stat.owner.session(extendedTypes: settings.extendedTypes) != nil
         let isSmall = max(bytes, node.dataLength) <= Self.maximumReservedWriteBytes
-        return isSmall && (isEphemeral || !node.isCounted) ? limit / Self.reservesPerLimit : 0
+        return isSmall && (isEphemeral || !node.isCounted)
     }
 
     mutating func noteMemory(_ bytes: Int, by zxid: Zxid, in tree: borrowing DataTree) {

@@ -30,6 +30,9 @@ struct WritePreparer: ~Copyable, Sendable {
     var removalWork = RemovalWork()
     /// See `ServerCore.treeLimit`.
     var treeLimit: TreeLimit?
+    /// The tree size at which the reserve for locks begins: the limit, or the size that the tree
+    /// already had when it came under that limit.
+    var reserveStartBytes = Int.max
     /// The number of writes rejected by the tree size limit, and not yet added to the core's
     /// statistics.
     var refusedGrowthCount = 0
@@ -56,6 +59,7 @@ struct WritePreparer: ~Copyable, Sendable {
         outstanding = OutstandingChanges(digest: tree.digest)
         prepared = PreparedWrites()
         growth = OutstandingGrowth()
+        reserveStartBytes = .max
     }
 
     /// Validates an operation, and writes its transaction record.

@@ -116,7 +116,11 @@ final class DiskThreads: Sendable {
             let times = BatchTimes(
                 waitingSince: waitingSince, takenAt: Clock.now.monotonicMilliseconds)
             for list in lists { executor.enqueue(list) }
-            while let step = log.withLock({ executor.next(appendingTo: &$0) }) {
+            var byteCount = 0
+            defer { driver.noteLogged(byteCount: byteCount) }
+            while let step = log.withLock({
+                executor.next(appendingTo: &$0) { byteCount += $0.bytes.readableBytes }
+            }) {
                 guard carryOut(step, times, driver) else { return }
                 executor.finished(step)
             }

@@ -3,8 +3,8 @@ import Logging
 import NIOCore
 import Synchronization
 
-/// Warns well before the memory limit is reached, because a snapshot, or a tree received from the
-/// leader, can double the memory in use.
+/// Warns well before the memory limit is reached, because nodes that change during a snapshot are
+/// copied, which can double the memory in use.
 struct MemoryWarning: Sendable {
     /// The first warning threshold. The doctor's `memory` check and docs/alerts.yml use the same
     /// value.

@@ -75,7 +75,8 @@ private struct ServerService {
                 do throws(LaunchError) {
                     return .success(
                         try await Server.start(
-                            configuration, admin: AdminServer.self, logger: logger
+                            configuration, admin: AdminServer.self, ownsProcess: true,
+                            logger: logger
                         ) { failed.yield($0) })
                 } catch {
                     return .failure(error)
