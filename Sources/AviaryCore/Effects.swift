@@ -32,11 +32,16 @@ package struct StepEffects: ~Copyable, Sendable {
         /// top of the snapshot. Answered by `QuorumPeer.Event.snapshotInstalled`.
         indirect case installSnapshot(TreeSnapshot)
 
+        /// Frees a tree that the core has given up, which would take long under its lock.
+        indirect case release(TreeSnapshot)
+        /// Rebuilds the tree from the files; answered by `reloaded`. On failure the process must stop.
+        case reloadTree
+
         /// Whether pending snapshots are cancelled first, because they contain transactions that
-        /// this effect discards.
+        /// this effect discards, or would keep the old tree in memory.
         package var cancelsSnapshots: Bool {
             switch self {
-            case .truncate, .installSnapshot: true
+            case .truncate, .installSnapshot, .release: true
             default: false
             }
         }
@@ -62,6 +67,7 @@ package struct StepEffects: ~Copyable, Sendable {
         case connect(to: ServerID, LinkID)
         case sendToLeader(LearnerMessage, LinkID)
         case disconnectLeader(LinkID)
+        case readLeader(Bool, LinkID)
         /// The membership has changed, or a change is proposed.
         indirect case configure(Membership)
     }

@@ -16,6 +16,9 @@ extension StepContext {
         case .truncate(let zxid): effects.disk.append(.truncate(after: zxid))
         case .vote(let notification, let server):
             effects.peers.append(.vote(notification, to: server))
+        case .reloadTree: effects.disk.append(.reloadTree)
+        case .readLeader(let isReading, let link):
+            effects.peers.append(.readLeader(isReading, link))
         case .listen: effects.peers.append(.listen)
         case .sendToLearner(let message, let link):
             if message.beginsDifference { statistics.quorum.differencesSent += 1 }
@@ -43,7 +46,7 @@ extension StepContext {
             effects.peers.append(.sendToLeader(message, link))
         case .disconnectLeader(let link): effects.peers.append(.disconnectLeader(link))
         case .answerPing, .append, .commit, .adopt, .configured, .startEpoch, .changed, .report,
-            .receivedFromLearner, .receivedFromLeader, .lagging, .installSnapshot:
+            .receivedFromLearner, .receivedFromLeader, .lagging, .installSnapshot, .unloadTree:
             preconditionFailure("the core carries this out itself")
         }
     }

@@ -32,6 +32,14 @@ extension ServerDriver {
         }
     }
 
+    func reloaded(_ tree: TreeBox) {
+        loops[0].execute {
+            self.enter { core, effects, now in
+                if let tree = tree.take() { core.reloaded(tree, at: now, into: &effects) }
+            }
+        }
+    }
+
     // MARK: Other servers
 
     /// Call on loop 0, before the first event.

@@ -52,6 +52,9 @@ package struct Memory: Sendable {
         restingBytes = Self.processBytes.map { max(0, $0.resident - before.used) } ?? before.idle
     }
 
+    /// Returns free pages to the system now, since threads with another arena cannot reuse them.
+    package static func trim() { aviary_malloc_trim() }
+
     private mutating func look() -> (idle: Int, used: Int)? {
         // Measure thread CPU time, so that scheduling delays do not count as the cost of the check.
         let start = Clock.threadMicroseconds

@@ -4,11 +4,19 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <malloc.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 
 size_t aviary_malloc_used(void) {
     struct mallinfo2 info = mallinfo2();
     return info.uordblks + info.hblkhd;
+}
+
+// RLIMIT_DATA counts an arena's free pages even after a trim, and no other arena can use them. So a process with that
+// limit gets one arena. glibc fixes the number when the second thread allocates, which is before `main` can act.
+__attribute__((constructor)) static void share_one_arena(void) {
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_DATA, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) mallopt(M_ARENA_MAX, 1);
 }
 
 void aviary_malloc_tune(int arenas, size_t kept) {

@@ -75,6 +75,8 @@ extension QuorumPeer {
         case snapshotInstalled(Zxid)
         /// More of that snapshot has been written.
         case installProgressed
+        /// The answer to `reloadTree`.
+        case treeReloaded
 
         // The quorum port, on a leader.
         case learnerConnected(LinkID)
@@ -152,6 +154,11 @@ extension QuorumPeer {
         case installSnapshot(Zxid)
 
         // Tree.
+        /// Free the tree, to make room for the leader's. The files stay.
+        case unloadTree
+        /// Rebuild the tree from the whole log, since the leader's has not arrived. If this fails,
+        /// the process must stop.
+        case reloadTree
         /// Apply the appended transactions up to this zxid.
         case commit(upTo: Zxid)
         /// Like `commit`, but the entries are not known to be committed, so no snapshot may be
@@ -186,6 +193,8 @@ extension QuorumPeer {
         case connect(to: ServerID, LinkID)
         case sendToLeader(LearnerMessage, LinkID)
         case disconnectLeader(LinkID)
+        /// Stop reading from the leader, or go on.
+        case readLeader(Bool, LinkID)
         /// Send `ping` with this zxid and the sessions that were active since the last one.
         case answerPing(Zxid, LinkID)
 

@@ -111,6 +111,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         case .persisted(let zxid): durable.hasPersisted(zxid)
         case .epochsSaved: durable.haveSavedEpochs()
         case .truncated(let zxid): durable.hasTruncated(after: zxid)
+        case .treeReloaded: durable.hasReloaded()
         case .snapshotInstalled(let zxid): durable.hasInstalled(zxid)
         default: break
         }
@@ -132,6 +133,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     package var membership: Membership { durable.membership }
 
     package var condition: DataCondition { durable.condition }
+
+    package var isReplacingLog: Bool { durable.isReplacing }
 
     package var summary: LogSummary { durable.summary }
 
@@ -430,6 +433,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
             role = .looking
             effects.append(.changed(.looking))
         }
+        durable.reloadTreeIfUnloaded(into: &effects)
         phase = Phase(.leaving)
         if durable.isQuiet { findLeader(at: now, into: &effects) }
     }

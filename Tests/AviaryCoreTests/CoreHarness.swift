@@ -20,6 +20,7 @@ final class CoreHarness {
     var follower: LinkID?
     /// A tree that came from a leader and is to be put on the disk.
     private(set) var installing: TreeSnapshot?
+    private(set) var isReloading = false
     private var areEpochsSaved = false
     /// Whether each request is followed by the disk at once.
     var persistsAtOnce = true
@@ -100,10 +101,11 @@ final class CoreHarness {
             case .rollLog, .saveSummary, .saveLeaderVoters, .saveMembership, .quarantine,
                 .finishRecovery,
                 .noteEnsembleExists,
-                .noteCommitted:
+                .noteCommitted, .release:
                 break
             case .writeSnapshot(let snapshot):
                 snapshots.append(snapshot)
+            case .reloadTree: isReloading = true
             case .saveEpochs: areEpochsSaved = true
             case .installSnapshot(let snapshot): installing = snapshot
             case .truncate: preconditionFailure("no test here has a log to cut")

@@ -46,8 +46,7 @@ struct FollowerPitfallTests {
         harness.peers.compactMap { if case .vote(let vote, _) = $0 { vote } else { nil } }
     }
 
-    /// ZOOKEEPER-5094 and 3642: what a leader's tree is to be, the disk decides.
-    @Test func `H.2, H.3: after an interrupted SNAP sync the tree matches the disk`() throws {
+    private func awaitingSnapshot() -> (CoreHarness, LinkID) {
         let harness = CoreHarness.follower()
         harness.decide(create("/old"), .create, session: .none, cxid: 0, zxid: zxid(1, 1))
         harness.step(.quorum(.leaderLost(CoreHarness.leaderLink)))
@@ -58,12 +57,51 @@ struct FollowerPitfallTests {
             .leaderInfo(zxid(2, 0), protocolVersion: LearnerInfo.currentProtocol),
             .snap(zxid(2, 5)),
         ] as [LeaderMessage] { harness.step(.quorum(.receivedFromLeader([message], link))) }
+        return (harness, link)
+    }
+
+    @Test func `a member frees its tree for a snapshot, and reloads it before it votes again`() {
+        let (harness, link) = awaitingSnapshot()
+        #expect(harness.core.tree.find("/old") == nil && !harness.isReloading)
+        harness.peers.removeAll()
+        harness.step(.quorum(.leaderLost(link)))
+        #expect(harness.isReloading && votes(harness).isEmpty)
+        harness.core.reloaded(tree("/old", zxid(1, 1)), at: harness.now, into: &harness.effects)
+        harness.carry(&harness.effects)
+        #expect(harness.core.tree.find("/old") != nil && votes(harness).first?.zxid == zxid(1, 1))
+    }
+
+    @Test
+    func
+        `a member stops reading from its leader while it stores a snapshot, and does not time out`()
+    {
+        let (harness, link) = awaitingSnapshot()
+        var reading: [Bool] {
+            harness.peers.compactMap {
+                if case .readLeader(let isOn, link) = $0 { isOn } else { nil }
+            }
+        }
+        harness.core.receive(
+            tree: tree("/new", zxid(2, 99)), of: zxid(2, 99), over: link, at: harness.now,
+            into: &harness.effects)
+        let bytes = ByteBuffer(repeating: 0, count: 1 << 20)
+        harness.step(
+            .quorum(.receivedFromLeader((1...70).map { .proposal(zxid(2, $0), bytes) }, link)))
+        harness.advance(milliseconds: 100_000)
+        #expect(reading == [false])
+        harness.installed()
+        #expect(reading == [false, true])
+    }
+
+    /// ZOOKEEPER-5094 and 3642: what a leader's tree is to be, the disk decides.
+    @Test func `H.2, H.3: after an interrupted SNAP sync the tree matches the disk`() throws {
+        let (harness, link) = awaitingSnapshot()
         harness.core.receive(
             tree: tree("/new", zxid(2, 5)), of: zxid(2, 5), over: link, at: harness.now,
             into: &harness.effects)
         harness.carry(&harness.effects)
         #expect(harness.installing != nil)
-        #expect(harness.core.tree.find("/old") != nil && harness.core.tree.find("/new") == nil)
+        #expect(harness.core.tree.find("/new") == nil && !harness.core.servesClients)
         harness.peers.removeAll()
         harness.step(.quorum(.leaderLost(link)))
         #expect(votes(harness).isEmpty)

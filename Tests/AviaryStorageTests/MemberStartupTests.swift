@@ -99,7 +99,7 @@ struct MemberStartupTests {
         #expect(sawPartialData)
     }
 
-    @Test(arguments: [(1, LogSummary.Standing.complete), (2, .damaged)])
+    @Test(arguments: [(Int64(1), LogSummary.Standing.complete), (2, .damaged)])
     func `a log without the history of its current epoch is damaged`(
         current: Int64, standing: LogSummary.Standing
     ) throws {

@@ -101,12 +101,20 @@ final class Comparisons: Sendable {
 
     // MARK: Trees
 
+    private func liveTree() throws(StorageError) -> TreeSnapshot {
+        guard let tree = monitor.read({ $0.isTreeLoaded ? $0.tree.snapshot : nil }) else {
+            throw StorageError(
+                .missing, "this member is replacing its tree; try again when it serves")
+        }
+        return tree
+    }
+
     private func compare(_ query: Query) throws(StorageError) -> JSON {
         try checkSize()
         let first = try tree(at: try Self.target(query.from))
         let second =
             query.to.isEmpty
-            ? monitor.read { $0.tree.snapshot }
+            ? try liveTree()
             : try tree(at: try Self.target(query.to))
         return differences(of: first, at: first.zxid, and: second)
     }

@@ -9,6 +9,7 @@ struct Database: ~Copyable, Sendable {
     private static let digestsKept = 1024
 
     var tree: DataTree
+    private(set) var isLoaded = true
     var watches: WatchTable
     var abandonedWatches = AbandonedWatches()
     let access: AccessControl
@@ -34,6 +35,25 @@ struct Database: ~Copyable, Sendable {
         self.tree = tree
         self.access = access
         watches = WatchTable(hashSeed: hashSeed)
+    }
+
+    /// Replaces the tree by a bare root. That keeps its ACL, which names the administrators.
+    ///
+    /// - Returns: the last reference to the nodes.
+    mutating func unload() -> TreeSnapshot {
+        let nodes = tree.snapshot
+        var root = DataTree(emptyWithHashSeed: 1, extendedTypes: tree.extendedTypes)
+        root.load(path: [], data: [], acl: tree.acl(of: .root), stat: StatPersisted())
+        root.lastProcessedZxid = tree.lastProcessedZxid
+        replace(root)
+        isLoaded = false
+        return nodes
+    }
+
+    mutating func replace(_ next: consuming DataTree) {
+        swap(&next.writes, &tree.writes)
+        tree = next
+        isLoaded = true
     }
 
     /// Compares the tree's digest with that of the transaction that was just applied.

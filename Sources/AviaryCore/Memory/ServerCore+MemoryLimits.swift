@@ -17,7 +17,7 @@ extension ServerCore {
         enter(&output)
         defer { leave(&output) }
         var budget = MemoryBudget(limitBytes: bytes, settings)
-        if let usedBytes {
+        if let usedBytes, isTreeLoaded {
             budget.measured = memoryBudget.measured
             budget.measured.record(
                 usedBytes: usedBytes - bufferedBytes, treeBytes: tree.memoryBytes, limitBytes: bytes

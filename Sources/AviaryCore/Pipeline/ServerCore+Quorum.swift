@@ -50,7 +50,11 @@ extension ServerCore {
         }
     }
 
-    package func checkProtocolInvariants() { peer.checkInvariants() }
+    package func checkProtocolInvariants() {
+        peer.checkInvariants()
+        precondition(
+            isTreeLoaded || role == .looking && !isReadOnly, "only a loaded tree is served")
+    }
 
     /// Hands over leadership if an operator has requested it. This runs at each heartbeat, which
     /// keeps the check off the write path.
@@ -109,7 +113,9 @@ extension ServerCore {
                 sessions.disconnectClients(outlastedBy: milliseconds, &connections, &context)
             case .installSnapshot:
                 context.effects.disk.append(.installSnapshot(snapshotOfIncoming()))
+            case .unloadTree: unloadTree()
             case let other:
+                if case .truncate = other { unloadTree() }
                 if case .disconnectLearner(let link) = other { forgetLearner(link) }
                 context.pass(on: other, database.tree)
             }
@@ -204,81 +210,16 @@ extension ServerCore {
     mutating func beginReadOnly() {
         readOnlyFrom = nil
         let isTrusted = [.complete, .torn, .recovering(hadData: false)].contains(peer.condition)
-        guard peer.role == .looking, isTrusted else { return }
+        guard peer.role == .looking, isTrusted, isTreeLoaded else { return }
         isReadOnly = true
         context.effects.notices.append(.readOnlyBegun)
     }
 
     /// Closes all connections. Their pending writes may or may not commit; clients learn the
     /// outcome after reconnecting.
-    private mutating func abandonClients() {
+    mutating func abandonClients() {
         pipeline.abandonCallers()
         for slot in connections.slotsInUse { connections.close(slot, .roleChanged, &context) }
-    }
-
-    // MARK: Replacing the tree
-
-    /// A complete snapshot at this zxid has been received from the leader.
-    package mutating func receive(
-        tree: consuming DataTree, of zxid: Zxid, over link: LinkID, at now: Now,
-        into output: inout StepEffects
-    ) {
-        enter(&output, at: now)
-        defer { leave(&output) }
-        // An Apache leader's snapshot is fuzzy: it may contain transactions that are sent after it.
-        database.foreignUntil = tree.snapshot.newestVisibleZxid
-        incomingTree = consume tree
-        drive(.snapshotReceived(zxid, link))
-    }
-
-    mutating func snapshotOfIncoming() -> TreeSnapshot {
-        guard let tree = incomingTree.take() else {
-            preconditionFailure("a snapshot is installed that was received")
-        }
-        let snapshot = tree.snapshot
-        incomingTree = consume tree
-        return snapshot
-    }
-
-    /// The received snapshot is on disk, and has replaced all earlier state.
-    package mutating func snapshotInstalled(at now: Now, into output: inout StepEffects) {
-        enter(&output, at: now)
-        defer { leave(&output) }
-        guard let tree = incomingTree.take() else {
-            preconditionFailure("a snapshot was installed that was not received")
-        }
-        replace(tree)
-        let event: QuorumPeer.Event =
-            isMember ? .snapshotInstalled(self.tree.lastProcessedZxid) : .started
-        drive(event)
-    }
-
-    /// The log was truncated after this zxid, and the tree was reloaded from disk.
-    package mutating func truncated(
-        to tree: consuming DataTree, after zxid: Zxid, at now: Now, into output: inout StepEffects
-    ) {
-        enter(&output, at: now)
-        defer { leave(&output) }
-        replace(tree)
-        drive(.truncated(after: zxid))
-    }
-
-    private mutating func replace(_ tree: consuming DataTree) {
-        audits.treeReplaced()
-        var tree = consume tree
-        swap(&tree.writes, &database.tree.writes)
-        database.tree = tree
-        pipeline.reset(to: database.tree)
-        updateCeiling()
-        describeEnsemble()
-    }
-
-    /// Writes this server's current configuration to `/zookeeper/config`.
-    ///
-    /// Source: QuorumPeer.setQuorumVerifier and DataTree.addConfigNode, ZooKeeper 3.9.5.
-    mutating func describeEnsemble() {
-        guard let configuration else { return }
-        database.tree.setConfiguration(configuration.bytes, at: now.wallMilliseconds)
     }
 }
 

@@ -36,7 +36,14 @@ extension DiskThreads {
                     try member?.save(leaderVoters: list)
                 }
             case .truncate(let zxid):
-                driver.truncated(to: try truncate(after: zxid), after: zxid)
+                try truncate(after: zxid)
+                driver.truncated(to: try recoverTree(), after: zxid)
+            case .release: break
+            case .reloadTree:
+                logger.notice(
+                    "the leader's snapshot did not arrive; reloading this member's own data")
+                try log.withLock { log throws(StorageError) in try log.roll() }
+                driver.reloaded(try recoverTree())
             case .installSnapshot(let snapshot):
                 try install(snapshot, driver)
                 driver.snapshotInstalled()
@@ -128,18 +135,23 @@ extension DiskThreads {
             "repairing the data from the leader", metadata: ["kept": "\(replaced.pattern)"])
     }
 
-    private func truncate(after zxid: Zxid) throws(StorageError) -> TreeBox {
+    private func truncate(after zxid: Zxid) throws(StorageError) {
         try log.withLock { log throws(StorageError) in
             try snapshots.withLock { store throws(StorageError) in
                 let last = log.lastZxid
                 let replaced = try log.truncate(after: zxid, in: &store)
                 report(replaced, from: last, to: zxid, "truncated the log to match the leader")
-                return try member.withLock { member throws(StorageError) in
-                    guard let tree = try member?.recoverTree(from: &store) else {
-                        preconditionFailure("a standalone server has no leader")
-                    }
-                    return TreeBox(tree)
+            }
+        }
+    }
+
+    private func recoverTree() throws(StorageError) -> TreeBox {
+        try snapshots.withLock { store throws(StorageError) in
+            try member.withLock { member throws(StorageError) in
+                guard let tree = try member?.recoverTree(from: &store) else {
+                    preconditionFailure("a standalone server has no leader")
                 }
+                return TreeBox(tree)
             }
         }
     }

@@ -112,10 +112,10 @@ final class DiskThreads: Sendable {
     /// Group commit: writes everything queued with one sync, notifies the core, and repeats.
     private func carryOutOrders(of driver: ServerDriver) {
         var executor = DiskExecutor()
-        while let (lists, waitingSince) = driver.takeDiskOrders() {
+        while case (var lists, let waitingSince)? = driver.takeDiskOrders() {
             let times = BatchTimes(
                 waitingSince: waitingSince, takenAt: Clock.now.monotonicMilliseconds)
-            for list in lists { executor.enqueue(list) }
+            for list in exchange(&lists, with: []) { executor.enqueue(list) }
             var byteCount = 0
             defer { driver.noteLogged(byteCount: byteCount) }
             while let step = log.withLock({
@@ -123,6 +123,9 @@ final class DiskThreads: Sendable {
             }) {
                 guard carryOut(step, times, driver) else { return }
                 executor.finished(step)
+                let hasFreedTree = if case .perform(.release) = step { true } else { false }
+                _ = consume step
+                if hasFreedTree { Memory.trim() }
             }
         }
     }

@@ -76,6 +76,11 @@ final class LeaderLink: ChannelDuplexHandler {
 
     // MARK: The channel
 
+    func setReading(_ isReading: Bool) {
+        // This fails only on a closed channel.
+        try? channel.syncOptions?.setOption(.autoRead, value: isReading)
+    }
+
     /// Applies back-pressure: while the local log is far behind, the link is read only at
     /// intervals. Both members then treat the link as slow. If reading stopped completely, each
     /// member would time the other out.

@@ -64,6 +64,10 @@ final class LeaderLinks {
         link.queue { message.write(to: &$0) }
     }
 
+    func setReading(_ isReading: Bool, on id: LinkID) {
+        if case .connected(let link) = state, link.id == id { link.setReading(isReading) }
+    }
+
     func flush() {
         guard isTouched else { return }
         isTouched = false

@@ -201,6 +201,7 @@ final class PeerLinks {
             learners.refuse()
             leader.connect(to: server, link)
         case .sendToLeader(let message, let link): leader.send(message, on: link)
+        case .readLeader(let isReading, let link): leader.setReading(isReading, on: link)
         case .disconnectLeader(let link):
             masterPort.close()
             learners.park()

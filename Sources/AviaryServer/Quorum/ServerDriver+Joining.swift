@@ -104,6 +104,7 @@ extension ServerConfiguration {
         settings.wallClockOffset = now.wallMilliseconds - now.monotonicMilliseconds
         settings.incarnation = .random(in: 1...UInt64.max)
         settings.historyByteLimit = core.effectiveBudget.historyBytes
+        settings.heldByteLimit = core.effectiveBudget.bufferBytes / 4
         return .member(settings, recovered)
     }
 }

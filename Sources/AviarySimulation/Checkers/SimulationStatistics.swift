@@ -89,6 +89,8 @@ package struct SimulationStatistics: Hashable, Sendable {
         case backlogs
         /// Reports of a write that a full tree refused.
         case fullTrees
+        /// Members that went back to their own files, because a leader's snapshot did not arrive.
+        case treesReloaded
 
         package var name: String { "\(self)" }
 

@@ -53,6 +53,7 @@ extension Knobs {
         }
         settings.historyLimit = historyLimit
         (settings.batchByteLimit, settings.historyByteLimit) = (batchBytes, 4 * batchBytes)
+        settings.heldByteLimit = batchBytes / 2
         settings.readsLog = readsLog
         settings.prefersSnapshots = prefersSnapshots
         settings.endOfEpoch = endOfEpoch

@@ -85,6 +85,7 @@ enum DiskReport {
     case persisted(Zxid)
     case epochsSaved
     case truncated(after: Zxid, TreeBox)
+    case reloaded(TreeBox)
     case snapshotInstalled
     case snapshotEnded
     case stalled(Bool)

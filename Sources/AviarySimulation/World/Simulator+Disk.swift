@@ -108,6 +108,15 @@ extension Simulator {
             try server.state.save(membership, in: &files)
             members[server.member].membership = membership
         case .noteCommitted(let zxid): try LineageFile.note(committed: zxid, in: &files)
+        case .release: break
+        case .reloadTree:
+            statistics[.treesReloaded] += 1
+            // A real server stops if this fails.
+            server.mustStop = true
+            try server.log.roll()
+            report(
+                .reloaded(TreeBox(try server.state.recoverTree(from: &server.store))), to: server)
+            server.mustStop = false
         case .truncate(let zxid): try truncate(after: zxid, server)
         case .installSnapshot(let snapshot): try install(snapshot, server)
         }
@@ -210,6 +219,11 @@ extension Simulator {
             step(server) { core, now, effects in
                 guard let tree = parcel.take() else { return }
                 core.truncated(to: tree, after: zxid, at: now, into: &effects)
+                checker.hasReplacedTree(server.member)
+            }
+        case .reloaded(let box):
+            step(server) { core, now, effects in
+                if let tree = box.take() { core.reloaded(tree, at: now, into: &effects) }
                 checker.hasReplacedTree(server.member)
             }
         case .snapshotInstalled:

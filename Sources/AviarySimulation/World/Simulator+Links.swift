@@ -43,6 +43,10 @@ extension Simulator {
             guard let wire = leader(link, of: server) else { return }
             server.leader = nil
             close(wire, by: .initiator)
+        case .readLeader(let isReading, let link):
+            guard let wire = leader(link, of: server) else { return }
+            wire.isLearnerReading = isReading
+            scheduleArrival(wire, .initiator)
         case .configure: break
         }
     }

@@ -137,7 +137,7 @@ extension Simulator {
         scheduleArrival(wire, side)
     }
 
-    private func scheduleArrival(_ wire: Wire, _ side: Wire.Side) {
+    func scheduleArrival(_ wire: Wire, _ side: Wire.Side) {
         guard !wire.pipes[side.rawValue].isScheduled,
             let first = wire.pipes[side.rawValue].segments.first
         else { return }
@@ -153,7 +153,9 @@ extension Simulator {
 
     func arrive(_ wire: Wire, _ side: Wire.Side) {
         wire.pipes[side.rawValue].isScheduled = false
-        guard let first = wire.pipes[side.rawValue].segments.first, !wire[side].isGone else {
+        guard let first = wire.pipes[side.rawValue].segments.first, !wire[side].isGone,
+            side == .acceptor || wire.isLearnerReading
+        else {
             return
         }
         let (from, to) = (wire[side.other].node, wire[side].node)

@@ -92,6 +92,7 @@ final class Wire {
     var lastOfHistory: [LeaderMessage]?
 
     // At a learner's end.
+    var isLearnerReading = true
     /// For `ApacheHabit`: the transactions received during synchronization.
     var history: [Zxid] = []
     var hasHistory = false

@@ -64,7 +64,10 @@ package struct DiskExecutor: Sendable {
         switch step {
         case .sync: unsynced = nil
         case .enterEpoch: hasEnteredEpoch = true
-        case .perform: index += 1
+        case .perform:
+            // Free the effect now: it may hold a whole tree.
+            batches[0][index] = .rollLog
+            index += 1
         }
     }
 
@@ -76,9 +79,10 @@ extension StepEffects.Disk {
     /// ahead of the log, but a snapshot on disk must not be.
     fileprivate var needsDurableLog: Bool {
         switch self {
-        case .append, .rollLog, .noteCommitted: false
+        case .append, .rollLog, .noteCommitted, .release: false
         case .writeSnapshot, .quarantine, .finishRecovery, .saveEpochs, .saveSummary,
-            .saveLeaderVoters, .saveMembership, .noteEnsembleExists, .truncate, .installSnapshot:
+            .saveLeaderVoters, .saveMembership, .noteEnsembleExists, .truncate, .installSnapshot,
+            .reloadTree:
             true
         }
     }

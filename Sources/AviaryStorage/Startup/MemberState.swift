@@ -72,7 +72,7 @@ package struct MemberState: Sendable {
         try membership.save(to: &files)
     }
 
-    /// Rebuilds the tree from the snapshots and the log after a truncation.
+    /// Rebuilds the tree from the snapshots and the log.
     package func recoverTree<Files: FileSystem & ~Copyable>(from store: inout SnapshotStore<Files>)
         throws(StorageError) -> DataTree
     {

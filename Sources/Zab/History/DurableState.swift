@@ -44,8 +44,10 @@ struct DurableState: Sendable {
     /// False in a standalone server, which has no learners.
     var keepsHistory = true
     private var saving: Epochs?
-    /// Whether the log is being truncated, or replaced by a snapshot.
-    private var isReplacing = false
+    /// Whether the log is being truncated, replaced by a snapshot, or replayed.
+    private(set) var isReplacing = false
+    /// Whether the tree has been freed to make room for a leader's.
+    private var isUnloaded = false
 
     private struct Epochs: Sendable {
         let accepted: Int64
@@ -290,9 +292,22 @@ struct DurableState: Sendable {
         effects.append(.truncate(after: zxid))
     }
 
+    mutating func unloadTree(into effects: inout [QuorumPeer.Effect]) {
+        guard appended > .zero else { return }
+        isUnloaded = true
+        effects.append(.unloadTree)
+    }
+
+    /// Call when a role ends. The member neither votes nor serves until it has a tree again.
+    mutating func reloadTreeIfUnloaded(into effects: inout [QuorumPeer.Effect]) {
+        guard exchange(&isUnloaded, with: false) else { return }
+        isReplacing = true
+        effects.append(.reloadTree)
+    }
+
     mutating func install(_ snapshot: Zxid, into effects: inout [QuorumPeer.Effect]) {
         precondition(!isReplacing, "a log is replaced once at a time")
-        isReplacing = true
+        (isReplacing, isUnloaded) = (true, false)
         effects.append(.installSnapshot(snapshot))
     }
 
@@ -349,6 +364,11 @@ struct DurableState: Sendable {
         persisted = zxid
         applied = min(applied, zxid)
         history.truncate(after: zxid)
+    }
+
+    mutating func hasReloaded() {
+        precondition(isReplacing, "no tree is being reloaded")
+        (isReplacing, applied) = (false, max(applied, appended))
     }
 
     mutating func hasInstalled(_ snapshot: Zxid) {

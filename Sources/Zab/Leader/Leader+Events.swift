@@ -29,7 +29,7 @@ extension Leader {
         case .voterLost(let server): voterLost(server, at: now, durable)
         case .voterFound(let server): voterFound(server)
         case .started, .propose, .truncated, .snapshotReceived,
-            .snapshotInstalled, .installProgressed,
+            .snapshotInstalled, .installProgressed, .treeReloaded,
             .leaderConnected, .leaderLost, .leaderProgressed, .receivedFromLeader, .forward:
             break
         }

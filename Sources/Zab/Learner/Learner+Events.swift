@@ -43,7 +43,7 @@ extension Learner {
         case .voterLost(let server): if server == leader { dial?.isLeaderReachable = false }
         case .voterFound(let server): if server == leader { dial?.isLeaderReachable = true }
         case .started, .propose, .answerSync, .confirmLeadership, .handOverRequested,
-            .learnerSending, .resumed:
+            .learnerSending, .resumed, .treeReloaded:
             break
         }
     }

@@ -31,6 +31,8 @@ extension Learner {
         let silenceLimit: Int64
         var catchUp: CatchUp
         var request = SyncRequest.incremental
+        /// The memory of the messages that have arrived while the log is being replaced.
+        var heldBytes = 0
         /// The summary in LEADERINFO; nil for an Apache leader.
         var leaderSummary: LogSummary?
         /// The configuration in NEWLEADER, if it is not this server's committed one.

@@ -1,5 +1,6 @@
 import AviaryWire
 import DequeModule
+import NIOCore
 
 /// Source: Learner.registerWithLeader and syncWithLeader, ZooKeeper 3.9.5. Deviation: proposals are
 /// logged at once, and applied only when they are known to be committed.
@@ -35,7 +36,7 @@ extension Learner {
         switch stage {
         case .introduced: receiveEpoch(message, at: now, &durable, into: &effects)
         case .accepted: receivePlan(message, &durable, into: &effects)
-        case .truncating, .receivingSnapshot, .installingSnapshot: held.append(message)
+        case .truncating, .receivingSnapshot, .installingSnapshot: hold(message, into: &effects)
         case .synchronizing, .persisting, .savingCurrent, .synchronized:
             receiveHistory(message, at: now, &durable, into: &effects)
         case .active where nextBatch != nil:
@@ -185,7 +186,9 @@ extension Learner {
             stage = .truncating
             durable.truncate(after: zxid, into: &effects)
         case .snap(let zxid):
-            if keeps(zxid, durable) { stage = .receivingSnapshot }
+            guard keeps(zxid, durable) else { return }
+            stage = .receivingSnapshot
+            durable.unloadTree(into: &effects)
         case .unknown: break
         default: refuse(message)
         }
@@ -219,6 +222,20 @@ extension Learner {
 
     // MARK: Replacing the log
 
+    var isLinkPaused: Bool { synchronization?.heldBytes ?? 0 > settings.heldByteLimit }
+
+    private mutating func hold(_ message: LeaderMessage, into effects: inout [QuorumPeer.Effect]) {
+        held.append(message)
+        if isLinkPaused { return }
+        synchronization?.heldBytes += 2 * MemoryLayout<LeaderMessage>.stride
+        switch message {
+        case .proposal(_, let bytes), .inform(_, let bytes):
+            synchronization?.heldBytes += bytes.readableBytes
+        default: break
+        }
+        if isLinkPaused { effects.append(.readLeader(false, link)) }
+    }
+
     mutating func snapshotReceived(
         _ zxid: Zxid, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -237,6 +254,8 @@ extension Learner {
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         precondition(stage == .truncating || stage == .installingSnapshot, "it was replaced")
+        if isLinkPaused { effects.append(.readLeader(true, link)) }
+        synchronization?.heldBytes = 0
         durable.learn(committed: synchronization?.leaderSummary?.committed ?? .zero)
         stage = .synchronizing
         committed = durable.appended

@@ -259,6 +259,8 @@ struct Learner: Sendable {
             persistedMore(at: now, &durable, into: &effects)
             if isActive { receiveHeld(at: now, &durable, into: &effects) }
         }
+        // A leader that is not read is not silent, and no election could begin before the disk is done.
+        if isLinkPaused { renewSilenceDeadline(at: now) }
         service?.observerMaster?.deadlinePassed(at: now, into: &effects)
         if let retryAt = dial?.retryAt, retryAt <= min(now, silenceDeadline) {
             connect(into: &effects)

@@ -97,13 +97,13 @@ struct SnapshotLinkTests {
             let writer = LinkWriter(channel)
             box.value = writer
             try channel.pipeline.syncOperations.addHandler(WriterHandler(writer))
-            writer.append { QuorumPacket(.snap, snapshot.zxid).write(to: &$0) }
-            writer.append(snapshot)
-            writer.append { tail.write(to: &$0) }
+            writer.queue.append { QuorumPacket(.snap, snapshot.zxid).write(to: &$0) }
+            writer.queue.append(snapshot)
+            writer.queue.append { tail.write(to: &$0) }
             writer.flush()
         }.get()
         try await eventually("the socket is full", { !channel.isWritable })
-        let queued = try await loop.submit { box.value?.queuedByteCount ?? 0 }.get()
+        let queued = try await loop.submit { box.value?.queue.byteCount ?? 0 }.get()
         // A piece of which the socket has taken nearly all, one that it has not, and the packet behind.
         #expect(queued > 0)
         #expect(queued < 3 * (256 << 10))
@@ -125,7 +125,7 @@ struct SnapshotLinkTests {
         tail.write(to: &end)
         bytes.writeImmutableBuffer(reader.read(end.readableBytes - bytes.readableBytes))
         #expect(bytes == end)
-        let left = try await loop.submit { box.value?.queuedByteCount ?? -1 }.get()
+        let left = try await loop.submit { box.value?.queue.byteCount ?? -1 }.get()
         #expect(left == 0)
         try await loop.submit { box.value = nil }.get()
         try await group.shutdownGracefully()

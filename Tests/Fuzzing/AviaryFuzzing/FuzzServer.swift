@@ -111,7 +111,7 @@ final class FuzzServer {
                 .finishRecovery,
                 .noteEnsembleExists,
                 .noteCommitted, .truncate,
-                .installSnapshot:
+                .installSnapshot, .release, .reloadTree:
                 fatalError("a standalone server has no leader")
             }
         }

@@ -155,6 +155,7 @@ struct Understudy: ~Copyable {
     private mutating func carryOut(_ effect: QuorumPeer.Effect) {
         switch effect {
         case .append(let proposal): done.append(.persisted(proposal.zxid))
+        case .reloadTree: done.append(.treeReloaded)
         case .saveEpochs: done.append(.epochsSaved)
         case .truncate(let zxid): done.append(.truncated(after: zxid))
         case .installSnapshot(let zxid): done.append(.snapshotInstalled(zxid))
@@ -181,7 +182,8 @@ struct Understudy: ~Copyable {
         case .readLog, .receivedFromLearner, .receivedFromLeader, .commit, .adopt, .startEpoch,
             .changed, .listen, .sendToLearners, .saveSummary, .saveLeaderVoters, .quarantine,
             .noteCommitted,
-            .configured, .finishRecovery, .noteEnsembleExists, .lagging, .report:
+            .configured, .finishRecovery, .noteEnsembleExists, .lagging, .report, .unloadTree,
+            .readLeader:
             break
         }
     }

@@ -1,0 +1,87 @@
+package import AviaryWire
+package import Zab
+
+/// Replaces a member's tree. The old one is freed first, so that there are never two.
+extension ServerCore {
+    /// If false, `tree` is only a placeholder.
+    package var isTreeLoaded: Bool { database.isLoaded }
+
+    mutating func unloadTree() {
+        abandonClients()
+        isReadOnly = false
+        context.effects.disk.append(.release(database.unload()))
+    }
+
+    /// A complete snapshot at this zxid has been received from the leader.
+    package mutating func receive(
+        tree: consuming DataTree, of zxid: Zxid, over link: LinkID, at now: Now,
+        into output: inout StepEffects
+    ) {
+        enter(&output, at: now)
+        defer { leave(&output) }
+        // An Apache leader's snapshot is fuzzy: it may contain transactions that are sent after it.
+        database.foreignUntil = tree.snapshot.newestVisibleZxid
+        incomingTree = consume tree
+        drive(.snapshotReceived(zxid, link))
+        if !peer.isReplacingLog { incomingTree = nil }
+    }
+
+    mutating func snapshotOfIncoming() -> TreeSnapshot {
+        guard let tree = incomingTree.take() else {
+            preconditionFailure("a snapshot is installed that was received")
+        }
+        let snapshot = tree.snapshot
+        incomingTree = consume tree
+        return snapshot
+    }
+
+    /// The received snapshot is on disk, and has replaced all earlier state.
+    package mutating func snapshotInstalled(at now: Now, into output: inout StepEffects) {
+        enter(&output, at: now)
+        defer { leave(&output) }
+        guard let tree = incomingTree.take() else {
+            preconditionFailure("a snapshot was installed that was not received")
+        }
+        replace(tree)
+        let event: QuorumPeer.Event =
+            isMember ? .snapshotInstalled(self.tree.lastProcessedZxid) : .started
+        drive(event)
+    }
+
+    /// The log was truncated after this zxid, and the tree was reloaded from disk.
+    package mutating func truncated(
+        to tree: consuming DataTree, after zxid: Zxid, at now: Now, into output: inout StepEffects
+    ) {
+        enter(&output, at: now)
+        defer { leave(&output) }
+        replace(tree)
+        drive(.truncated(after: zxid))
+    }
+
+    /// The tree was rebuilt from the files, after a failed transfer of the leader's.
+    package mutating func reloaded(
+        _ tree: consuming DataTree, at now: Now, into output: inout StepEffects
+    ) {
+        enter(&output, at: now)
+        defer { leave(&output) }
+        replace(tree)
+        drive(.treeReloaded)
+    }
+
+    private mutating func replace(_ tree: consuming DataTree) {
+        audits.treeReplaced()
+        database.replace(tree)
+        if readOnlyFrom == nil, !isReadOnly { awaitReadOnly() }
+        pipeline.reset(to: database.tree)
+        updateCeiling()
+        describeEnsemble()
+    }
+
+    /// Writes this server's current configuration to `/zookeeper/config`.
+    ///
+    /// Source: QuorumPeer.setQuorumVerifier and DataTree.addConfigNode, ZooKeeper 3.9.5.
+    mutating func describeEnsemble() {
+        guard let configuration, isTreeLoaded else { return }
+        database.tree.setConfiguration(configuration.bytes, at: now.wallMilliseconds)
+    }
+}
