@@ -66,7 +66,6 @@ package struct Server: Sendable {
             logger: logger, reports: configuration.clientReports, auditLog: auditLog,
             ownsProcess: ownsProcess, failed: failed)
         driver.refreshMemoryLimit()
-        driver.reportOversizedTree()
         let words = FourLetterWords(
             whitelist: configuration.answeredWords,
             Monitor(driver, ConfigurationText(configuration, [tls?.context, memberTLS?.context])))
@@ -135,6 +134,7 @@ package struct Server: Sendable {
     private static func lookAfter(
         _ driver: ServerDriver, _ disk: DiskThreads, on loop: any EventLoop
     ) {
+        driver.reportOversizedTree()
         MemoryWarning.start(on: loop, driver)
         let interval = TimeAmount.seconds(Memory.intervalSeconds)
         loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in

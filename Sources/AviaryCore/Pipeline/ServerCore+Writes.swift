@@ -80,7 +80,7 @@ extension ServerCore {
         let code = body.code
         do throws(ZooKeeperError) {
             var bytes = try pipeline.prepare(
-                body, for: origin, isMember: isMember, peer, in: &database.tree,
+                body, for: origin, isMember: isMember, &peer, in: &database.tree,
                 &connections.tenants, &context)
             if settings.audits, isMember {
                 audits.tag(

@@ -34,10 +34,12 @@ struct WritePipeline: ~Copyable, Sendable {
 
     /// Validates a write against the outstanding changes, and encodes its log entry with the next
     /// zxid.
+    ///
+    /// - Parameter peer: only read; otherwise the compiler would copy it for each write.
     @inline(__always)
     mutating func prepare(
         _ body: borrowing WriteBody, for origin: Origin, isMember: Bool,
-        _ peer: borrowing QuorumPeer,
+        _ peer: inout QuorumPeer,
         in tree: inout DataTree, _ tenants: inout TenantTable, _ context: inout StepContext
     ) throws(ZooKeeperError) -> ByteBuffer {
         let requester = Requester(

@@ -27,6 +27,15 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         case closing(byClient: Bool)
     }
 
+    /// Where the last bytes written are.
+    private enum Output {
+        /// In the socket.
+        case sent
+        case unflushed
+        /// Flushed, but perhaps still in the channel's queue.
+        case flushed
+    }
+
     private let driver: ServerDriver
     private let words: FourLetterWords
     private let buffers: ReadBuffers
@@ -45,7 +54,9 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private var (next, wantsInput) = (Outbox.Next.read, true)
     /// Whether NIO requested a read while the core wanted no input.
     private var hasHeldRead = false
-    private var needsFlush = false
+    private var output = Output.sent
+    /// Nil on a port with TLS.
+    private var sender: DirectSender?
     /// Whether the core was last told that the socket is unwritable.
     private var isBlocked = false
     private var progress = SendProgress()
@@ -67,7 +78,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     func handlerRemoved(context: ChannelHandlerContext) {
-        self.context = nil
+        (self.context, sender) = (nil, nil)
     }
 
     func channelActive(context: ChannelHandlerContext) {
@@ -81,6 +92,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         let remote = RemoteAddress(context.channel.remoteAddress)
         id = driver.connect(self, from: remote, on: context.eventLoop)
         if isPlain { driver.count { $0.addPlain(from: remote) } }
+        if isPlain { sender = DirectSender(context.channel) }
         if id == nil { close() }
     }
 
@@ -119,7 +131,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             (state, bytes) = (.open, exchange(&opening, with: ByteBuffer()))
         }
         let mayRun = !isQueued && scheduler?.admits(byteCount: bytes.readableBytes, account) == true
-        pass(&bytes, takesTurn: mayRun && context.channel.isWritable)
+        pass(&bytes, takesTurn: mayRun && (output == .sent || context.channel.isWritable))
     }
 
     private func pass(_ bytes: inout ByteBuffer, takesTurn: Bool) {
@@ -216,14 +228,25 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     private static let negligibleBacklogBytes = 16 << 10
+    /// A larger reply goes through the channel, which is then unwritable for as long as it holds it.
+    private static let maximumDirectBytes = 64 << 10
 
     private func write(_ bytes: ByteBuffer) {
         guard bytes.readableBytes > 0, let context, !isClosing else { return }
         progress.wrote(bytes)
-        needsFlush = true
-        if records == nil { return context.write(wrapOutboundOut(bytes), promise: nil) }
-        // NIOSSL encrypts each write separately, and sends all records together at the flush.
         var rest = bytes
+        if sender != nil, output == .flushed, SendProgress.bufferedBytes(of: context.channel) == 0 {
+            output = .sent
+        }
+        if output == .sent, bytes.readableBytes <= Self.maximumDirectBytes,
+            let count = sender?.write(bytes)
+        {
+            if count == bytes.readableBytes { return }
+            rest.moveReaderIndex(forwardBy: count)
+        }
+        output = .unflushed
+        if records == nil { return context.write(wrapOutboundOut(rest), promise: nil) }
+        // NIOSSL encrypts each write separately, and sends all records together at the flush.
         while let part = records?.next(from: &rest) {
             context.write(wrapOutboundOut(part), promise: nil)
         }
@@ -232,7 +255,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// Sends what has been written, and brings the socket in line with the core's instructions.
     private func flush() {
         guard let context else { return }
-        if exchange(&needsFlush, with: false) {
+        if output == .unflushed {
+            output = .flushed
             context.flush()
             if !context.channel.isWritable { return reportBacklog() }
         }
@@ -277,7 +301,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         if isClosing { return }
         state = .closing(byClient: byClient)
         guard let context else { return }
-        needsFlush = false
+        output = .flushed
         if hasHeldRead { context.read() }
         hasHeldRead = false
         let channel = context.channel

@@ -29,7 +29,7 @@ struct SendProgress {
         writtenBytes - Self.bufferedBytes(of: channel) - channel.unacknowledgedByteCount
     }
 
-    private static func bufferedBytes(of channel: any Channel) -> Int {
+    static func bufferedBytes(of channel: any Channel) -> Int {
         (try? channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
     }
 }

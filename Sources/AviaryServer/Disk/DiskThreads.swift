@@ -118,9 +118,13 @@ final class DiskThreads: Sendable {
             for list in exchange(&lists, with: []) { executor.enqueue(list) }
             var byteCount = 0
             defer { driver.noteLogged(byteCount: byteCount) }
-            while let step = log.withLock({
-                executor.next(appendingTo: &$0) { byteCount += $0.bytes.readableBytes }
-            }) {
+            func next(_ log: inout TransactionLog<PosixFiles>) -> DiskExecutor.Step? {
+                executor.next(after: log.lastZxid) {
+                    log.append(zxid: $0.zxid, payload: $0.bytes.readableBytesSpan)
+                    byteCount += $0.bytes.readableBytes
+                }
+            }
+            while let step = log.withLock({ next(&$0) }) {
                 guard carryOut(step, times, driver) else { return }
                 executor.finished(step)
                 let hasFreedTree = if case .perform(.release) = step { true } else { false }

@@ -53,9 +53,11 @@ extension Simulator {
             let batch = Array(server.orders.prefix(limit))
             server.orders.removeFirst(batch.count)
             server.executor.enqueue(batch)
-            while let step = server.executor.next(
-                appendingTo: &server.log, appended: member.noteInBatch)
-            {
+            func append(_ proposal: Proposal) {
+                server.log.append(zxid: proposal.zxid, payload: proposal.bytes.readableBytesSpan)
+                member.noteInBatch(proposal)
+            }
+            while let step = server.executor.next(after: server.log.lastZxid, append: append) {
                 try perform(step, server)
                 server.executor.finished(step)
                 // A sync takes time, so a crash can come between it and the next step.

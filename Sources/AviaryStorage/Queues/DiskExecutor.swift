@@ -1,7 +1,6 @@
 package import AviaryCore
 package import AviaryWire
 import DequeModule
-import NIOCore
 package import Zab
 
 /// Turns the core's disk effects into the steps of the log thread. Consecutive entries share one
@@ -34,12 +33,12 @@ package struct DiskExecutor: Sendable {
         if !effects.isEmpty { batches.append(effects) }
     }
 
-    /// Appends the entries that come next to the log's buffer.
+    /// Passes the entries that come next to `append`, which adds them to the log's buffer.
     ///
+    /// - Parameter last: the end of the log.
     /// - Returns: the step that follows them; nil once everything is done and durable.
-    package mutating func next<Files: FileSystem & ~Copyable>(
-        appendingTo log: inout TransactionLog<Files>, appended: (Proposal) -> Void = { _ in }
-    ) -> Step? {
+    package mutating func next(after last: Zxid, append: (Proposal) -> Void) -> Step? {
+        var epoch = last.epoch
         while let batch = batches.first {
             while index < batch.count {
                 guard case .append(let proposal) = batch[index] else {
@@ -47,11 +46,11 @@ package struct DiskExecutor: Sendable {
                 }
                 guard
                     exchange(&hasEnteredEpoch, with: false)
-                        || proposal.zxid.epoch == log.lastZxid.epoch
+                        || proposal.zxid.epoch == epoch
                 else { return sync ?? .enterEpoch(of: proposal.zxid) }
-                log.append(zxid: proposal.zxid, payload: proposal.bytes.readableBytesSpan)
+                epoch = proposal.zxid.epoch
                 unsynced = (proposal.zxid, (unsynced?.count ?? 0) + 1)
-                appended(proposal)
+                append(proposal)
                 index += 1
             }
             batches.removeFirst()
