@@ -71,7 +71,7 @@ package struct ServerSettings: Hashable, Sendable {
     /// The maximum reply size of a single listWithStatAndData. A multiRead reply of this size is
     /// allowed regardless of the tree's size and the free memory.
     package var maximumListingBytes = 32 << 20
-    /// The maximum reply size of a multiRead; see `ServerCore.multiReadLimitBytes`.
+    /// The maximum reply size of a multiRead; see `Database.multiReadLimitBytes`.
     package var maximumMultiReadBytes = 512 << 20
     /// The size at which an outbox is moved to its connection's queue, where it counts against the
     /// memory budget. It is just below a power of two, because buffers round their capacity up to a

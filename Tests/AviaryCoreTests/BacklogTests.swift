@@ -79,7 +79,7 @@ struct BacklogTests {
         for _ in 0..<count { _ = writer.create("/\(value)", flags: 2) }
     }
 
-    @Test(arguments: [(3, false), (24, true)])
+    @Test(arguments: [(3, false), (33, true)])
     func `only a stalled watcher is dropped, and only under pressure`(events: Int, isDropped: Bool)
     {
         let (slow, stalled) = (watcher(), watcher())
@@ -178,9 +178,9 @@ struct BacklogTests {
 
     @Test func `a client leaves half of the read-ahead budget, and a closed one frees its share`() {
         let (greedy, other) = (harness.client(), harness.client())
-        for (client, count) in [(greedy, 135_000), (other, 70_000)] {
+        for (client, count) in [(greedy, 100_000), (other, 50_000)] {
             client.report(unsent: 1)
-            client.send(ByteBuffer(repeating: 0, count: count))
+            client.send(ByteBuffer(repeating: 0, count: InputQueue.chunkBytes + count))
             #expect(!harness.core.takeOutbox(of: client.id, at: harness.now).wantsInput)
         }
         greedy.disconnect()

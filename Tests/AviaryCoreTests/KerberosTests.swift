@@ -78,6 +78,7 @@ struct KerberosTests {
         next.send(.sasl) { $0.writeText("token") }
         #expect(next.id.slot == gone.id.slot)
         finish(gone, .authenticated(user: "alice"))
+        next.ping()
         #expect(next.replies() == [])
         #expect(next.next == .wait)
     }

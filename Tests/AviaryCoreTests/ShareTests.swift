@@ -65,8 +65,20 @@ struct ShareTests {
         #expect((18 << 20..<24 << 20).contains(harness.core.bufferedBytes))
         #expect(senders.last?.client.pause == .memory)
         harness.core.checkInvariants()
-        for _ in 0..<3 { for sender in senders.reversed() { sender.send() } }
+        for _ in senders { for sender in senders.reversed() { sender.send() } }
         #expect(senders.allSatisfy { $0.errors == [0] } && harness.core.bufferedBytes == 0)
+    }
+
+    @Test func `large frames stay within the budget while the disk is stalled`() {
+        let (harness, senders) = halfSenders()
+        harness.persistsAtOnce = false
+        for _ in 0..<30 {
+            for sender in senders { sender.send() }
+            harness.advance(milliseconds: 250)
+        }
+        #expect(
+            harness.core.bufferedBytes < 30 << 20 && senders.contains { $0.client.pause == .memory }
+        )
     }
 
     @Test func `a large write passes clients that have sent half a frame`() {

@@ -217,7 +217,7 @@ struct LearnerTests {
     /// Guards ZOOKEEPER-3642 and 2872.
     @Test func `H.3, ZOOKEEPER-3642: a snapshot is installed only once it has fully arrived`() {
         var bench = accepted()
-        #expect(bench.fromLeader(.snap(zxid(2, 5))) == [])
+        #expect(bench.fromLeader(.snap(zxid(2, 5))) == [.unloadTree])
         #expect(
             bench.step(.snapshotReceived(zxid(2, 5), link)) == [.installSnapshot(zxid(2, 5))])
         #expect(bench.fromLeader(.newLeader(zxid(2, 0), configuration: nil)) == [])
@@ -310,7 +310,7 @@ struct LearnerTests {
         #expect(
             bench.fromLeader(.leaderInfo(zxid(2, 0), protocolVersion: 0x1_0000), link: 2)
                 == [.sendToLeader(.ackEpoch(lastZxid: .none, currentEpoch: -1), second)])
-        #expect(bench.fromLeader(.snap(zxid(1, 1)), link: 2) == [])
+        #expect(bench.fromLeader(.snap(zxid(1, 1)), link: 2) == [.unloadTree])
     }
 
     /// The leader's log begins with a snapshot that is named after an epoch, which is no entry of this log.

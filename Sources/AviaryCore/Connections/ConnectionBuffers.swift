@@ -102,6 +102,8 @@ struct BufferLedger: Sendable {
     /// The total usage. A shared piece counts once here, but in full in the usage of each
     /// connection that references it.
     private(set) var usage = BufferUsage()
+    /// The part of the input that exceeds each connection's own allowance.
+    private(set) var readAheadBytes = 0
     /// The bytes saved by sharing pieces: the sum of the connections' usage minus `usage`.
     private(set) var savedBytes = 0
     private var referenceCounts: [Share: Int] = [:]
@@ -110,6 +112,9 @@ struct BufferLedger: Sendable {
     var deadline = Int64.max
 
     init(_ budget: MemoryBudget) { self.budget = budget }
+
+    /// The bytes that the ceiling limits.
+    var backlogBytes: Int { usage.output + readAheadBytes }
 
     mutating func newShare() -> Share {
         lastShare += 1
@@ -144,6 +149,9 @@ struct BufferLedger: Sendable {
         usage.queued += buffers.usage.queued - before.queued
         usage.unsent += buffers.usage.unsent - before.unsent
         usage.input += buffers.usage.input - before.input
+        readAheadBytes +=
+            max(buffers.usage.input, InputQueue.chunkBytes)
+            - max(before.input, InputQueue.chunkBytes)
         if deadline == .max,
             buffers.usage.unsent > 0 || buffers.usage.input >= InputQueue.chunkBytes
         {

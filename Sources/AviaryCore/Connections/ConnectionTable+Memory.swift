@@ -29,7 +29,8 @@ extension ConnectionTable {
         if demand.missingBytes > 0 {
             return self[slot].flow.input.byteCount + demand.missingBytes > shareBytes
         }
-        return self[slot].flow.expectedReplyBytes + demand.replyBytes > shareBytes
+        return self[slot].flow.waitingCost + self[slot].flow.expectedReplyBytes + demand.replyBytes
+            > shareBytes
     }
 
     /// Whether the driver should read a connection's socket.
@@ -42,7 +43,7 @@ extension ConnectionTable {
             // The client may be blocked in a send, and its pings are behind its requests. It takes
             // no more of the budget than it leaves for the others.
             let budget = buffers.budget.readAheadBytes
-            return extraBytes < max(budget - buffers.usage.input, min(shareBytes, budget / 64))
+            return extraBytes < max(budget - buffers.readAheadBytes, min(shareBytes, budget / 64))
         case .turn, .login, .rate, .window, .memory: return extraBytes < 0
         }
     }
@@ -149,7 +150,7 @@ extension ConnectionTable {
     /// watchers read. A connection with only one queued piece is never dropped.
     mutating func enforceCeiling(_ context: inout StepContext) {
         let ceiling = ceilingBytes
-        guard buffers.usage.total > ceiling, buffers.usage.queued > ceiling / 8 else { return }
+        guard buffers.backlogBytes > ceiling, buffers.usage.queued > ceiling / 8 else { return }
         let time = context.now.monotonicMilliseconds
         let backlogs = all.filter { $0.flow.buffers.pieceCount > 1 }.map {
             let age = Double(time - $0.flow.buffers.progressAt + 1)
@@ -157,7 +158,7 @@ extension ConnectionTable {
         }
         // Free more than is needed, so that the next event does not trigger another sort.
         let target = ceiling - ceiling / 8
-        for (_, slot) in backlogs.sorted(by: >) where buffers.usage.total > target {
+        for (_, slot) in backlogs.sorted(by: >) where buffers.backlogBytes > target {
             drop(slot, &context)
         }
     }

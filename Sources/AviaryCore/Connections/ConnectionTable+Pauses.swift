@@ -19,7 +19,7 @@ extension ConnectionTable {
             return .turn
         }
         if slots[Int(slot)].membership.isDelayed(at: context.now) { return .rate }
-        if throttle.holds(slots[Int(slot)], demand, context.settings) { return .window }
+        if waitsForWindow(demand, on: slot, &context) { return .window }
         return isShortOfMemory && exceedsShare(demand, on: slot) ? .memory : nil
     }
 
@@ -52,6 +52,15 @@ extension ConnectionTable {
         return pause
     }
 
+    @inline(__always)
+    private mutating func waitsForWindow(
+        _ demand: Demand, on slot: UInt32, _ context: inout StepContext
+    ) -> Bool {
+        if throttle.outstandingCount == 0 { return false }
+        let id = self[slot].id
+        return throttle.holds(id, &slots[Int(slot)].flow, demand, context.settings)
+    }
+
     private static func isWrite(_ frame: RawSpan) -> Bool {
         var reader = JuteReader(frame)
         let kind = (try? RequestHeader(from: &reader)).flatMap { OpCode(rawValue: $0.type)?.kind }
@@ -79,7 +88,8 @@ extension ConnectionTable {
         of slot: UInt32, at obstacle: Pause?, hasAdvanced: Bool, _ context: inout StepContext
     ) {
         chargeInput(of: slot, &context)
-        if hasAdvanced || obstacle != nil { revokeGrant(of: slot) }
+        // A frame keeps its grant while it waits for the window, or grants would outpace commits.
+        if hasAdvanced { revokeGrant(of: slot) }
         var next = obstacle
         if next == nil, hasAdvanced, !self[slot].flow.input.isContiguous {
             next = .turn
@@ -130,7 +140,7 @@ extension ConnectionTable {
         waiters.removeAll { !isWaiting($0) }
         for waiter in waiters {
             let (slot, demand) = (waiter.id.slot, self[waiter.id.slot].flow.demand)
-            if throttle.holds(slots[Int(slot)], demand, context.settings) { continue }
+            if waitsForWindow(demand, on: slot, &context) { continue }
             if throttle.favored == nil, demand.writeBytes > 0, self[slot].flow.waiting.isEmpty {
                 throttle.favored = waiter.id
             }

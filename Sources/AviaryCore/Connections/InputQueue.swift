@@ -15,6 +15,7 @@ struct InputQueue: Sendable {
     private(set) var byteCount = 0
 
     var isEmpty: Bool { byteCount == 0 }
+    /// Whether `front` has covered all bytes.
     var isContiguous: Bool { chunks.isEmpty }
 
     /// The bytes of the first frame that have yet to arrive.
@@ -37,6 +38,7 @@ struct InputQueue: Sendable {
 
     /// The first bytes. They include the whole first frame, if it is complete.
     mutating func front() -> ByteBuffer {
+        if head.readableBytes == 0, let next = chunks.popFirst() { head = next }
         if !chunks.isEmpty, head.readableBytes < max(Self.lengthBytes, firstFrameBytes) {
             gather(Self.chunkBytes)
             if missingBytes == 0 { gather(firstFrameBytes) }
@@ -47,7 +49,7 @@ struct InputQueue: Sendable {
     mutating func removeFirst(_ count: Int) {
         byteCount -= count
         head.moveReaderIndex(forwardBy: count)
-        if head.readableBytes == 0 { head = chunks.popFirst() ?? ByteBuffer() }
+        if head.readableBytes == 0 { head = ByteBuffer() }
         if isEmpty { chunks = [] }
     }
 

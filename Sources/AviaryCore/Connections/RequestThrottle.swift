@@ -71,26 +71,29 @@ struct RequestThrottle: Sendable {
     }
 
     /// Whether a connection's next request has to wait for commits.
+    ///
+    /// - Parameter flow: only read; otherwise the compiler would copy it for each request.
     @inline(__always)
     func holds(
-        _ connection: Connection, _ demand: ConnectionFlow.Demand, _ settings: ServerSettings
+        _ id: ConnectionID, _ flow: inout ConnectionFlow, _ demand: ConnectionFlow.Demand,
+        _ settings: ServerSettings
     ) -> Bool {
         let limit = settings.requestThrottleMaxRequests
         if limit > 0 && outstandingCount >= limit { return true }
-        let (count, cost) = (connection.flow.waiting.count, connection.flow.waitingCost)
+        let (count, cost) = (flow.waiting.count, flow.waitingCost)
         if count == 0 {
             return demand.writeBytes > 0 && inFlightBytes > 2 * settings.writeWindowBytes
-                && favored != connection.id
+                && favored != id
         }
         if outstandingCount > settings.globalOutstandingLimit
             || inFlightBytes > settings.writeWindowBytes
             || expectedReplyBytes > settings.maximumParkedReplyBytes
-            || cost + connection.flow.expectedReplyBytes > settings.maximumWaitingBytes
+            || cost + flow.expectedReplyBytes > settings.maximumWaitingBytes
         {
             return true
         }
         // While others wait for the window, take no more than an equal share of it.
-        let sharers = waiterCount + (connection.flow.pause == .window ? 0 : 1)
+        let sharers = waiterCount + (flow.pause == .window ? 0 : 1)
         return sharers > 1
             && (cost * sharers > settings.writeWindowBytes
                 || count >= Self.minimumShareCount

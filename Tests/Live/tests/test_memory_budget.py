@@ -5,6 +5,7 @@ with the memory controller in which the tests may create cgroups, the kernel enf
 has to find it.
 """
 
+import concurrent.futures
 import itertools
 import json
 import os
@@ -221,15 +222,60 @@ class Messages(BudgetCase):
 
 
 class RefusalTurnedOff(BudgetCase):
-    def test_the_tree_may_outgrow_the_limit(self):
+    def test_the_tree_may_outgrow_the_limit_and_is_reported_once_refusal_is_on(self):
         limit = 64 << 20
         server = harness.Server([f"memoryLimit={limit}", "refuseGrowthWhenFull=false"])
         self.addCleanup(server.stop)
         creates = (create(f"/{number}", LARGE) for number in range(limit // len(LARGE) + 1))
         self.assertEqual({OK}, set(bulk.errors(self.client(server.start()), creates)))
+        server.kill()
+        server.configuration.write_text(server.configuration.read_text().replace("refuseGrowthWhenFull=false", ""))
+        requests = [create("/more"), create("/lock", b"", EPHEMERAL)]
+        self.assertEqual([SYSTEM_ERROR, OK], list(bulk.errors(self.client(server.start()), requests)))
+        self.assertIn("the tree is larger than its share", server.log_text())
 
 
 class DataLimit(BudgetCase):
+    def capped(self, server):
+        server.template = f"prlimit --data={256 << 20} {server.template}"
+        self.addCleanup(server.stop)
+        return server
+
+    def test_large_writes_that_do_not_fit_at_once_are_all_answered(self):
+        server = self.capped(harness.Server(["maxClientCnxns=0"])).start()
+        clients = [self.client(server) for _ in range(300)]
+        frame = clients[0].encode(*set_data("/", bytes(900_000)))
+        for part in (frame[:600_000], frame[600_000:]):
+            with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+                list(pool.map(lambda client, part=part: client.socket.sendall(part), clients))
+        self.assertEqual({OK}, {client.receive().error for client in clients})
+
+    def test_a_fragmented_heap_leads_to_refusals_and_its_holes_stay_usable(self):
+        client = self.client(self.capped(harness.Server([])).start())
+        for size in (4000, 50_000, 900_000):
+            paths = [f"/{size}-{number}" for number in range(80_000_000 // size)]
+            errors = set(bulk.errors(client, (create(path, bytes(size)) for path in paths), window=64))
+            deletes = (delete(path) for number, path in enumerate(paths) if number % 10)
+            list(bulk.errors(client, deletes, window=64))
+        self.assertIn(SYSTEM_ERROR, errors)
+        bulk.complete(client, [create("/lock", b"", EPHEMERAL), *(delete(f"/4000-{10 * n}") for n in range(2000))])
+        harness.wait_until(lambda: client.call(*create("/again", bytes(4000))).error == OK, WAIT_SECONDS, "room")
+
+    def test_a_follower_takes_a_snapshot_that_does_not_fit_beside_its_tree(self):
+        ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
+        self.addCleanup(ensemble.stop)
+        follower, _, leader = ensemble.members
+        self.capped(follower)
+        ensemble.start()
+        writer, paths = self.client(leader), [f"/{number}" for number in range(1000)]
+        bulk.complete(writer, (create(path, bytes(95_000)) for path in paths))
+        ensemble.wait_until_in_step(quiet=False)
+        follower.kill()
+        bulk.complete(writer, (set_data(path, b"y" * 95_000) for path in paths))
+        ensemble.restart(follower)
+        self.assertIn("replaced all data with the leader's snapshot", follower.log_text())
+        self.assertTrue(self.client(follower).call(*get(paths[-1])).body.buffer() == b"y" * 95_000)
+
     def test_a_server_under_ulimit_d_refuses_growth_and_restarts(self):
         # Thread stacks count against this limit, so it is higher than the others.
         limit = 400 << 20
