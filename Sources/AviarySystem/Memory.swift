@@ -77,7 +77,7 @@ package struct Memory: Sendable {
     /// The memory that counts against a limit: the resident pages that no file backs. `ulimit -d`
     /// also counts pages that were never touched, or were returned to the system.
     package static func usedBytes(of limit: Int) -> Int? {
-        sizes.map { max($0[1] - $0[2], $0[5] - (OwnProcess.dataLimit - limit)) }
+        sizes.map { max($0[1] - $0[2], $0[5] - max(0, OwnProcess.dataLimit - limit)) }
     }
 
     /// In bytes: virtual, resident, file-backed, code, libraries, and data.
