@@ -91,13 +91,24 @@ struct TreeLimitTests {
     @Test func `writes in flight count against the tree limit`() {
         let harness = CoreHarness { $0.memoryLimitBytes = 50_000_000 }
         let client = harness.client()
-        harness.core.pipeline.limitTree(
-            to: TreeLimit(bytes: 30_000, server: ServerID(1)), treeBytes: 0)
+        harness.core.pipeline.limitTree(to: TreeLimit(bytes: 30_000, server: ServerID(1)))
         harness.persistsAtOnce = false
         for number in 0..<20 { client.send(.create) { $0.writeCreate("/n\(number)", value) } }
         harness.persist()
         #expect(client.replies().count { $0.error == 0 } == 9)
         #expect(harness.core.tree.memoryBytes <= 30_000)
+    }
+
+    @Test func `writes in flight when the limit falls leave the reserve for locks`() {
+        let harness = CoreHarness { $0.memoryLimitBytes = 50_000_000 }
+        let client = harness.client()
+        harness.persistsAtOnce = false
+        for number in 0..<20 { client.send(.create) { $0.writeCreate("/n\(number)", value) } }
+        harness.core.pipeline.limitTree(to: TreeLimit(bytes: 30_000, server: ServerID(1)))
+        harness.persist()
+        #expect(client.replies().count { $0.error == 0 } == 20)
+        harness.persistsAtOnce = true
+        #expect(client.create("/lock", flags: 1)?.error == 0)
     }
 
     @Test func `deleting everything returns the size to where it began`() {

@@ -62,8 +62,7 @@ extension ServerCore {
             TreeLimit(bytes: $0, server: settings.server)
         }
         let lowest = learnerTreeLimits.lowest(of: ensemble?.voters ?? [], own: own)
-        pipeline.limitTree(
-            to: settings.refusesGrowthWhenFull ? lowest : nil, treeBytes: tree.memoryBytes)
+        pipeline.limitTree(to: settings.refusesGrowthWhenFull ? lowest : nil)
     }
 
     private mutating func announce(treeLimit bytes: Int?) {

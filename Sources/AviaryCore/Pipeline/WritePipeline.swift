@@ -26,9 +26,7 @@ struct WritePipeline: ~Copyable, Sendable {
         inFlight.contains { $0.session == session && (code == nil || $0.caller.request == code) }
     }
 
-    mutating func limitTree(to limit: TreeLimit?, treeBytes: Int) {
-        preparer.limitTree(to: limit, treeBytes: treeBytes)
-    }
+    mutating func limitTree(to limit: TreeLimit?) { preparer.limitTree(to: limit) }
 
     // MARK: Preparing
 

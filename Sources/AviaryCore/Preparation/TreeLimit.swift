@@ -16,11 +16,11 @@ extension WritePreparer {
 
     /// Sets the tree's size limit. A substantial change resets the rate limit on notices, so that
     /// the first write rejected under the new limit is reported immediately.
-    mutating func limitTree(to limit: TreeLimit?, treeBytes: Int) {
+    mutating func limitTree(to limit: TreeLimit?) {
         let (old, new) = (treeLimit?.bytes ?? .max, limit?.bytes ?? .max)
         if abs(new - old) > old / 8 { fullNotices = NoticePace(perMinute: 1) }
         treeLimit = limit
-        reserveStartBytes = max(new, min(reserveStartBytes, treeBytes))
+        reserveStartBytes = max(new, reserveStartBytes)
     }
 
     /// Accounts for the memory that an operation adds, or rejects the operation if the tree is
@@ -37,6 +37,7 @@ extension WritePreparer {
         if bytes > 0, let limit = treeLimit, node.isCounted || !Self.isBelowMembers(path) {
             growth.forget(upTo: tree.lastProcessedZxid)
             let wanted = tree.memoryBytes + growth.memoryBytes + bytes
+            reserveStartBytes = max(limit.bytes, min(reserveStartBytes, wanted - bytes))
             let isInReserve = wanted - reserveStartBytes <= limit.bytes / Self.reservesPerLimit
             if wanted > limit.bytes, !(isInReserve && mayUseReserve(node, growing: bytes)) {
                 refusedGrowthCount += 1

@@ -31,7 +31,7 @@ struct WritePreparer: ~Copyable, Sendable {
     /// See `ServerCore.treeLimit`.
     var treeLimit: TreeLimit?
     /// The tree size at which the reserve for locks begins: the limit, or the size that the tree
-    /// already had when it came under that limit.
+    /// already had when it came under that limit, including the writes in flight.
     var reserveStartBytes = Int.max
     /// The number of writes rejected by the tree size limit, and not yet added to the core's
     /// statistics.
