@@ -93,6 +93,22 @@ struct ShareTests {
         harness.core.checkInvariants()
     }
 
+    @Test(arguments: [0, 25])
+    func `a large write waits for one stall limit behind many stalled senders`(trickle: Int) {
+        let harness = CoreHarness { $0.maximumBufferBytes = 24 << 20 }
+        let senders = (0..<100).map { _ in Sender(harness, value) }
+        let writer = Sender(harness, value)
+        for step in 0..<24 {
+            for sender in senders where !sender.client.isClosed {
+                sender.send(leaving: 400_000 - step * trickle)
+            }
+            if step >= 8 { writer.send() }
+            harness.advance(milliseconds: 250)
+        }
+        #expect(writer.errors == [0])
+        harness.core.checkInvariants()
+    }
+
     @Test func `the length of a frame alone takes no memory`() {
         let harness = CoreHarness()
         harness.client().send(ByteBuffer(integer: Int32(1_000_000)))

@@ -50,7 +50,7 @@ package enum ConnectionEnd: Hashable, Sendable {
     case notAuthenticated
     /// Memory is short, and the client has left this many bytes unread.
     case unreadReplies(bytes: Int)
-    /// Memory is short, and the client has stopped sending after this many bytes of a frame.
+    /// Memory is short, and the client has stalled after this many bytes of a frame.
     case unfinishedRequest(bytes: Int)
 }
 

@@ -94,14 +94,23 @@ struct ConnectionFlow: Sendable {
     /// Whether the socket is unwritable, according to the driver's last report.
     var isBlocked: Bool { buffers.usage.unsent > 0 }
 
-    /// Since when the client has neither read its backlog nor sent more of a large frame; nil if the
+    /// Since when the client has neither read its backlog nor sent a chunk of a large frame; nil if the
     /// server is waiting for neither.
     var stalledSince: Int64? {
         isBlocked || pause == nil && demand.missingBytes > 0 ? buffers.progressAt : nil
     }
 
+    /// Records that a request has advanced, which does not excuse unread replies.
+    mutating func noteProgress(at now: Now) {
+        if !isBlocked { buffers.progressAt = now.monotonicMilliseconds }
+    }
+
     /// Only `ConnectionTable.pause` calls this, since it keeps the queues of waiters.
     mutating func begin(_ pause: Pause?, at now: Now) {
+        // The client is not to blame for the time in which it was not read.
+        if self.pause != nil, !isBlocked {
+            buffers.progressAt += now.monotonicMilliseconds - max(pausedAt, buffers.progressAt)
+        }
         self.pause = pause
         pausedAt = now.monotonicMilliseconds
         pauseNumber &+= 1

@@ -69,11 +69,14 @@ extension ConnectionTable {
 
     // MARK: Grants
 
-    /// Passes free memory on to the connections that have waited longest. Partial frames go first,
-    /// and one of them always goes on, since only their completion frees their memory.
+    /// Passes free memory on to the waiting connections. Partial frames go first, and one of them
+    /// always goes on, since only their completion frees their memory. The newest and the oldest
+    /// take turns, because a stalled sender is only recognized seconds after its grant.
     mutating func grantMemory(_ context: inout StepContext) {
         while !frameWaiters.isEmpty, !isShortOfMemory || grantedBytes == 0 {
-            grant(frameWaiters.removeFirst(), &context)
+            let waiter = favorsNewestFrame ? frameWaiters.removeLast() : frameWaiters.removeFirst()
+            favorsNewestFrame.toggle()
+            grant(waiter, &context)
         }
         while !replyWaiters.isEmpty, !isShortOfMemory {
             grant(replyWaiters.removeFirst(), &context)

@@ -72,8 +72,10 @@ extension ConnectionTable {
     {
         if bytes.readableBytes == 0 { return }
         if self[slot].flow.pause == nil { pause(slot, .turn, &context) }
-        if !self[slot].flow.isBlocked {
-            self[slot].flow.buffers.progressAt = context.now.monotonicMilliseconds
+        // Only whole chunks count as progress, or a trickle could hold a frame's memory for hours.
+        let begun = self[slot].flow.input.byteCount % InputQueue.chunkBytes
+        if begun + bytes.readableBytes >= InputQueue.chunkBytes {
+            self[slot].flow.noteProgress(at: context.now)
         }
         self[slot].flow.input.append(&bytes)
         chargeInput(of: slot, &context)
@@ -89,7 +91,10 @@ extension ConnectionTable {
     ) {
         chargeInput(of: slot, &context)
         // A frame keeps its grant while it waits for the window, or grants would outpace commits.
-        if hasAdvanced { revokeGrant(of: slot) }
+        if hasAdvanced {
+            revokeGrant(of: slot)
+            self[slot].flow.noteProgress(at: context.now)
+        }
         var next = obstacle
         if next == nil, hasAdvanced, !self[slot].flow.input.isContiguous {
             next = .turn
@@ -106,10 +111,6 @@ extension ConnectionTable {
     mutating func pause(_ slot: UInt32, _ reason: Pause?, _ context: inout StepContext) {
         if self[slot].flow.pause == .window { throttle.waiterCount -= 1 }
         if throttle.favored == self[slot].id { throttle.favored = nil }
-        // The client is not to blame for the time in which it was not read.
-        if !self[slot].flow.isBlocked {
-            self[slot].flow.buffers.progressAt = context.now.monotonicMilliseconds
-        }
         self[slot].flow.begin(reason, at: context.now)
         let waiter = Waiter(id: self[slot].id, pauseNumber: self[slot].flow.pauseNumber)
         switch reason {

@@ -23,6 +23,8 @@ struct ConnectionTable: ~Copyable, Sendable {
     /// large frame, and for a large reply.
     var frameWaiters: Deque<Waiter> = []
     var replyWaiters: Deque<Waiter> = []
+    /// Which end of `frameWaiters` is served next.
+    var favorsNewestFrame = true
     /// The sum of all connections' `grantedBytes`.
     var grantedBytes = 0
     /// See `ServerCore.isHandedOnByAddress`.

@@ -158,7 +158,7 @@ extension ConnectionEnd {
             "closed a client's connection: it sent a request before it authenticated, which "
                 + "enforce.auth.enabled or sessionRequireClientSASLAuth demands"
         case .unfinishedRequest(let bytes):
-            "closed a client's connection: memory is short, and it has stopped sending after \(bytes) bytes of a request"
+            "closed a client's connection: memory is short, and it has stalled after \(bytes) bytes of a request"
         case .unreadReplies(let bytes):
             "closed a client's connection: memory is short, and \(bytes) bytes wait for it to read them; "
                 + "it should read faster, or ask for less at once"
