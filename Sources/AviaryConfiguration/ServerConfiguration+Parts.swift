@@ -38,6 +38,7 @@ extension ServerConfiguration {
         settings.bootstrap = bootstrapPolicy
         settings.mayReconfigure = core.reconfigEnabled
         settings.tickTime = core.tickTimeMilliseconds
+        settings.holdsConnections = holdsConnections
         settings.readsLog = snapshotSizeFactor >= 0
         settings.usesObserverMasters = links.observerMasterPort > 0
         return settings

@@ -80,6 +80,7 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var core = ServerSettings()
     package var quorum = QuorumSettings(
         server: ServerID(1), ensemble: EnsembleConfiguration(voters: [ServerID(1)]))
+    package var holdsConnections = true
     package var links = PeerLinkSettings()
     package var security = SecurityConfiguration()
     package var encryption = EncryptionConfiguration()

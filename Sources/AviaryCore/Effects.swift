@@ -25,9 +25,9 @@ package struct StepEffects: ~Copyable, Sendable {
         case noteCommitted(Zxid)
         /// The committed and the proposed configuration.
         indirect case saveMembership(Membership)
-        /// Truncates the log after a zxid and deletes later snapshots; answered by `truncated`,
-        /// with the reloaded tree. On failure the process must stop.
-        case truncate(after: Zxid)
+        /// Truncates the log after a zxid and deletes later snapshots; answered by
+        /// `QuorumPeer.Event.truncated`, through `reloaded` if it has a tree. On failure the process must stop.
+        case truncate(after: Zxid, reloadsTree: Bool)
         /// Replaces all stored state with the snapshot. No entry of the old log may be replayed on
         /// top of the snapshot. Answered by `QuorumPeer.Event.snapshotInstalled`.
         indirect case installSnapshot(TreeSnapshot)

@@ -14,6 +14,7 @@ package struct ServerCore: ~Copyable, Sendable {
     var database: Database
     var connections: ConnectionTable
     var sessions: SessionLifecycle
+    var holder = ConnectionHolder()
     var pipeline: WritePipeline
     var authenticator: Authenticator
     var learnerTreeLimits = LearnerTreeLimits()
@@ -125,6 +126,8 @@ package struct ServerCore: ~Copyable, Sendable {
     package mutating func step(_ event: Event, at now: Now, into output: inout StepEffects) {
         enter(&output, at: now)
         defer { leave(&output) }
+        // A new leader first tells its learners that it serves, and proposes in a later step.
+        let wasServing = isInStep
         switch event {
         case .started:
             roleSince = now.monotonicMilliseconds
@@ -141,6 +144,7 @@ package struct ServerCore: ~Copyable, Sendable {
             expectHandOver(before: event)
             drive(event)
         case .deadlinePassed:
+            holder.closeOverdue(&connections, &context)
             connections.closeSessionless(&context)
             database.sweepAbandonedWatches(&connections, &context)
             connections.sweepBacklogs(&context)
@@ -158,15 +162,17 @@ package struct ServerCore: ~Copyable, Sendable {
             if isLeading { reap() }
             if isLeading { settleAudits() }
         }
+        if holder.isSettled, wasServing { resumeHeld() }
         if learnerWindows.waitingCount > 0 { takeWaitingRequests() }
     }
 
     /// When the driver is to send `deadlinePassed`, in monotonic milliseconds.
     package var deadline: Int64 {
+        let soon = tree.unfreed.isEmpty && !holder.isSettled ? .max : now.monotonicMilliseconds + 1
+        let quorum = min(
+            min(peer.deadline?.milliseconds ?? .max, readOnlyFrom ?? .max), holder.deadline)
         let due = min(
-            connections.deadline, peer.deadline?.milliseconds ?? .max,
-            readOnlyFrom ?? .max, database.abandonedWatches.deadline,
-            tree.unfreed.isEmpty ? .max : now.monotonicMilliseconds + 1)
+            min(connections.deadline, database.abandonedWatches.deadline), min(quorum, soon))
         let expiryDeadline = sessions.expiryDeadline(applied: tree.lastProcessedZxid, at: now)
         if isLeading {
             // Never return a time in the past: the reaper's deadline may have passed while it

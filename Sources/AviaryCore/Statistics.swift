@@ -26,6 +26,12 @@ package struct Statistics: Sendable {
     /// Writes rejected because the tree has reached its memory limit.
     package var growthRefused = 0
     package var revalidations = 0
+    /// Connections that were held when this member lost its leader, and those that were closed,
+    /// at once or later.
+    package var connectionsHeld = 0
+    package var connectionsClosedByElections = 0
+    /// Writes and syncs that were submitted again after a hold.
+    package var requestsResubmitted = 0
     package var unsuccessfulHandshakes = 0
     package var authFailures = 0
     package var digestMismatches = 0
@@ -55,6 +61,22 @@ package struct Statistics: Sendable {
     package var quotaExceeded: [ByteString: Int] = [:]
 
     package init() {}
+
+    /// Counts a transaction that is applied as live traffic.
+    mutating func count(
+        _ header: TxnHeader, proposedAt: Int64, isMember: Bool, isLeading: Bool, at now: Now
+    ) {
+        quorum.propagation.add(ageOf: header, at: now)
+        guard isMember else { return }
+        if isLeading {
+            commits += 1
+            quorum.quorumAcknowledgement.add(
+                now.monotonicMilliseconds - proposedAt)
+        } else {
+            quorum.commitsReceived += 1
+            quorum.commit.add(ageOf: header, at: now)
+        }
+    }
 
     mutating func countWatches(_ count: Int, of type: WatchEventType) {
         switch type {

@@ -13,7 +13,6 @@ extension StepContext {
         case .saveSummary(let summary): effects.disk.append(.saveSummary(summary))
         case .saveLeaderVoters(let list): effects.disk.append(.saveLeaderVoters(list))
         case .noteCommitted(let zxid): effects.disk.append(.noteCommitted(zxid))
-        case .truncate(let zxid): effects.disk.append(.truncate(after: zxid))
         case .vote(let notification, let server):
             effects.peers.append(.vote(notification, to: server))
         case .reloadTree: effects.disk.append(.reloadTree)
@@ -46,7 +45,8 @@ extension StepContext {
             effects.peers.append(.sendToLeader(message, link))
         case .disconnectLeader(let link): effects.peers.append(.disconnectLeader(link))
         case .answerPing, .append, .commit, .adopt, .configured, .startEpoch, .changed, .report,
-            .receivedFromLearner, .receivedFromLeader, .lagging, .installSnapshot, .unloadTree:
+            .receivedFromLearner, .receivedFromLeader, .lagging, .installSnapshot, .unloadTree,
+            .truncate:
             preconditionFailure("the core carries this out itself")
         }
     }

@@ -23,19 +23,12 @@ extension ServerDriver {
         }
     }
 
-    func truncated(to tree: TreeBox, after zxid: Zxid) {
+    func reloaded(_ tree: TreeBox, for event: QuorumPeer.Event) {
         loops[0].execute {
             self.enter { core, effects, now in
-                guard let tree = tree.take() else { return }
-                core.truncated(to: tree, after: zxid, at: now, into: &effects)
-            }
-        }
-    }
-
-    func reloaded(_ tree: TreeBox) {
-        loops[0].execute {
-            self.enter { core, effects, now in
-                if let tree = tree.take() { core.reloaded(tree, at: now, into: &effects) }
+                if let tree = tree.take() {
+                    core.reloaded(tree, for: event, at: now, into: &effects)
+                }
             }
         }
     }

@@ -79,6 +79,7 @@ package final class Simulator {
                 knobs.drawLimits(&limits)
                 knobs.drawSite(&limits)
                 knobs.drawBudgets(&limits)
+                knobs.drawHolding(&limits)
                 knobs.keeperExtensions = seed >= Knobs.firstSeedWithExtensions && seed % 2 == 0
             }
         }

@@ -11,6 +11,8 @@ struct PeerCapabilities: Hashable, Sendable {
     /// The peer applies the safety rules of docs/protocol.md: it reports whether it is recovering,
     /// stores a history id, and answers pings during discovery.
     let appliesSafetyRules: Bool
+    /// See `LogSummary.logsMoves`.
+    let logsMoves: Bool
 
     static let apache = PeerCapabilities(nil)
 
@@ -18,6 +20,7 @@ struct PeerCapabilities: Hashable, Sendable {
         sendsSummaries = summary != nil
         leaderTimeout = summary?.leaderTimeout
         appliesSafetyRules = summary?.status != nil
+        logsMoves = summary?.logsMoves == true
     }
 
     /// The peer understands Aviary's own packets, and exchanges heartbeats during a catch-up.

@@ -55,9 +55,13 @@ package struct QuorumPeer: ~Copyable, Sendable {
     private var electedAt = Instant(milliseconds: 0)
     /// When a leader next sends its vote to absent voters.
     private var nextContact = Instant(milliseconds: 0)
+    /// The last role that served; nil if its leader did not log moves, or connections are not held.
+    package private(set) var lastService: LastService?
 
     /// The longest time, in milliseconds, that a learner can stay connected without catching up.
-    package var maximumLearnerLag: Int64 { settings.initTime + 2 * settings.syncTime }
+    package var maximumLearnerLag: Int64 {
+        settings.initTime + 2 * settings.lagLimit(isObserver: true)
+    }
 
     package init(_ settings: QuorumSettings, _ recovered: Recovered) {
         self.settings = settings
@@ -174,6 +178,27 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// Whether this learner's leader understands Aviary's own packets.
     package var followsAviary: Bool { phase.learner?.capabilities.hasHeartbeats == true }
 
+    /// Whether connections are held, and the current leader logs each move of a session.
+    package var logsMoves: Bool {
+        settings.holdsConnections && phase.learner?.capabilities.logsMoves != false
+    }
+
+    /// Whether the log has every move of a session since the start of an epoch whose leader logged
+    /// them. This member may have missed a leader in between.
+    package func hasAllMoves(since epoch: Int64) -> Bool {
+        let others = membership.verifier.voters.filter { $0 != settings.server }
+        return logsMoves
+            && (phase.epoch <= epoch + 1
+                || others.allSatisfy { election.peers.capabilities[$0]?.logsMoves == true })
+    }
+
+    /// Asks the next leaders not to send a snapshot before this time, in monotonic milliseconds.
+    package mutating func holdClients(until time: Int64) {
+        durable.holdsClientsUntil = Instant(milliseconds: time)
+    }
+
+    package var lastApplied: Zxid { durable.applied }
+
     package var confirmedRound: Int64 { phase.leader?.rounds.confirmed ?? 0 }
 
     /// How long a deposed leader and its learners may still answer clients, in milliseconds.
@@ -225,6 +250,12 @@ package struct QuorumPeer: ~Copyable, Sendable {
 
     private mutating func deadlinePassed(at now: Instant, into effects: inout [Effect]) {
         elect(.deadlinePassed, at: now, into: &effects)
+        for (learner, echo) in phase.takeDelayedEchoes(at: now) {
+            election.own = durable.summary
+            var vote = election.notification
+            vote.summary?.echo = echo
+            effects.append(.vote(vote, to: learner))
+        }
         guard !isAlone, role == .leading, nextContact <= now else { return }
         nextContact = now.adding(milliseconds: settings.silenceLimit)
         // Send the vote unprompted: an absent voter may have an empty disk and an outdated member
@@ -430,6 +461,10 @@ package struct QuorumPeer: ~Copyable, Sendable {
             failures += 1
         } else {
             if !reason.isPlanned, handOver?.epoch != phase.epoch { statistics.leaderLosses += 1 }
+            let contact = phase.leader?.rounds.confirmedAt ?? phase.learner?.service?.heardAt
+            lastService = (logsMoves ? contact : nil).map {
+                LastService(epoch: phase.epoch, wasLeader: role == .leading, confirmedAt: $0)
+            }
             role = .looking
             effects.append(.changed(.looking))
         }
@@ -468,6 +503,11 @@ extension QuorumPeer.Phase {
     }
 
     fileprivate var deadline: Instant? { leader?.deadline ?? learner?.deadline ?? nil }
+
+    fileprivate mutating func takeDelayedEchoes(at now: Instant) -> [(ServerID, LogSummary.Echo)] {
+        leader?.takeDelayedEchoes(at: now) ?? learner?.service?.observerMaster?.takeDelayedEchoes(
+            at: now) ?? []
+    }
 
     fileprivate mutating func resetStatistics() {
         leader?.acknowledgementTimes = AcknowledgementTimes()

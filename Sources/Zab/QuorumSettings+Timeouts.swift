@@ -5,6 +5,12 @@ extension QuorumSettings {
     /// How far a serving member may lag.
     var syncTime: Int64 { syncLimit * tickTime }
 
+    /// How far a learner's link may lag. No quorum waits for an observer, and its clients often have
+    /// no other server.
+    func lagLimit(isObserver: Bool) -> Int64 {
+        isObserver ? max(syncTime, observerLagLimit) : syncTime
+    }
+
     /// A learner leaves a leader that is silent for this long, and a leader steps down when its
     /// quorum is silent for as long.
     package var silenceLimit: Int64 { min(leaderTimeout, syncTime) }

@@ -36,6 +36,10 @@ package struct QuorumSettings: Hashable, Sendable {
     package var historyLimit = 500
     /// The byte limit on those proposals. Whichever of the two limits is reached first applies.
     package var historyByteLimit = 32 << 20
+    /// `holdConnections`: whether clients stay connected through a change of leader.
+    package var holdsConnections = false
+    /// `observerLagLimit`, in milliseconds; see `lagLimit`.
+    package var observerLagLimit: Int64 = 300_000
     /// How much a learner reads from its leader while it replaces its log.
     package var heldByteLimit = 64 << 20
     /// How many bytes of history are sent to a learner, or applied by it, in one step. A single

@@ -187,6 +187,7 @@ struct `What a member is told` {
         expected.historyLimit = 600
         expected.readsLog = true
         expected.forceSnapshotSync = true
+        expected.holdsConnections = true
         #expect(configuration.quorumSettings() == expected)
     }
 

@@ -11,6 +11,7 @@ extension CoreHarness {
 
     static func member(
         _ id: Int64, lastZxid: Zxid = .zero, endOfEpoch: UInt32 = .max,
+        holdsConnections: Bool = false,
         _ change: (inout ServerSettings) -> Void = { _ in }
     ) -> CoreHarness {
         var quorum = QuorumSettings(
@@ -18,6 +19,7 @@ extension CoreHarness {
             ensemble: EnsembleConfiguration(
                 voters: (1...3).map { ServerID($0) }, observers: id > 3 ? [ServerID(id)] : []))
         quorum.tickTime = 2000
+        quorum.holdsConnections = holdsConnections
         quorum.endOfEpoch = endOfEpoch
         return CoreHarness(
             {

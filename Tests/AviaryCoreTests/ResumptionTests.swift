@@ -29,6 +29,21 @@ struct ResumptionTests {
         #expect(client.replies().map(\.error) == [-110])
     }
 
+    @Test func `a standalone server resumes a session only after its earlier writes`() throws {
+        let harness = CoreHarness()
+        let earlier = try #require(harness.connect())
+        earlier.shake()
+        let session = try #require(earlier.connectResponse()).session
+        harness.persistsAtOnce = false
+        earlier.send(.create) { $0.writeCreate("/lock") }
+        let later = try #require(harness.connect())
+        later.shake(session: session, password: session.password)
+        #expect(later.connectResponse() == nil)
+        harness.persist()
+        #expect(later.connectResponse()?.session == session)
+        #expect(later.exists("/lock")?.error == 0)
+    }
+
     /// The client has written through another server in between.
     @Test
     func `a follower forwards no delayed write of an earlier connection after a revalidation`()

@@ -38,7 +38,7 @@ struct QuorumGoldenTests {
             #expect(Array(again.readableBytesView) == message.bytes, "\(message.type)")
         }
         let aviaryOnly: [QuorumPacket.Kind] = [
-            .catchingUp, .digestMismatch, .echo, .audited, .treeLimit, .extensions,
+            .catchingUp, .digestMismatch, .echo, .audited, .treeLimit, .extensions, .reclaim,
         ]
         #expect(kinds == Set(QuorumPacket.Kind.allCases).subtracting(aviaryOnly))
     }
@@ -104,7 +104,8 @@ struct QuorumGoldenTests {
                 #expect(session.description == message.fields["session"] as? String)
                 #expect(timeout == (message.fields["timeout"] as? Int).map(Int32.init))
             case .ack: break
-            case .unknown, .catchingUp, .digestMismatch, .echo, .audited, .treeLimit, .extensions:
+            case .unknown, .catchingUp, .digestMismatch, .echo, .audited, .treeLimit, .extensions,
+                .reclaim:
                 Issue.record("a learner's packet is not known")
             }
         }

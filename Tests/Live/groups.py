@@ -7,9 +7,10 @@ GROUPS = {
     "clients": """backlogs bursts c_client_suite clickhouse cshell differential edges expiry holders hostile_clients
         javashell kazoo kazoo_suite long_steps memory_budget memory_limit next_release recipes service_faults tenants
         uploads wire zkcli""",
-    "ensembles": """campaign_interrupts disk ensemble ensemble_faults ensemble_mixed ensemble_modes guarantees health
-        healing histories interop large_and_slow large_site lost_data membership mixed_bulk_load mixed_checker
-        observers reconfig releases repair roundtrip short_campaigns smoke torture_checkers torture_clients""",
+    "ensembles": """campaign_interrupts disk ensemble ensemble_faults ensemble_mixed ensemble_modes failover guarantees
+        health healing histories interop large_and_slow large_site lost_data membership mixed_bulk_load
+        mixed_checker observers reconfig releases repair roundtrip short_campaigns smoke torture_checkers
+        torture_clients""",
     "tls": """certificate_commands certificate_files chains exposure init init_clients lifecycle member_security
         tls_clients tls_records""",
     "kerberos": "kerberos kerberos_members login_files",

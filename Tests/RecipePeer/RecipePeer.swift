@@ -29,6 +29,7 @@ struct RecipePeer {
             return
         }
         var configuration = ClientConfiguration()
+        if arguments[2] == "witness" { configuration.sessionTimeout = .seconds(30) }
         #if TLS
             if let ca = getenv("AVIARY_CA"), let certificate = getenv("AVIARY_CERT") {
                 configuration.tls = ClientTLS(
@@ -50,6 +51,7 @@ struct RecipePeer {
         "double": { $0.doubleBarrier }, "put": { $0.put }, "take": { $0.take },
         "work": { $0.work }, "count": { $0.count }, "handover": { $0.handover },
         "announce": { $0.announce }, "transfer": { $0.transfer },
+        "witness": { Witness(zk: $0.zk, path: $0.path) { say($0) }.run },
     ]
 
     private func word(_ index: Int) -> String { index < words.count ? words[index] : "" }

@@ -85,8 +85,7 @@ struct StalledLeaderTests {
         ping(&bench, for: 250)
         var answers = 0
         while bench.peer.role != .looking, bench.time < 60_000 {
-            _ = bench.pass(250)
-            let effects = bench.step(.leaderProgressed(LinkID(1)))
+            let effects = bench.pass(250) + bench.step(.leaderProgressed(LinkID(1)))
             if effects.contains(.answerPing(zxid(1, 1), LinkID(1))) { answers += 1 }
         }
         #expect((11_000...12_000).contains(bench.time) && answers >= 20)
@@ -118,8 +117,14 @@ struct StalledLeaderTests {
         #expect(bench.pass(0).isEmpty)
         let sent = bench.time
         ping(&bench, for: 1250, isHeard: false)
-        #expect(bench.pass(250) == [.lagging(milliseconds: 1750)])
-        #expect(bench.pass(250) == [.lagging(milliseconds: 2000)])
+        for lag in [1750, 2000] as [Int64] {
+            let effects = bench.pass(250)
+            #expect(
+                effects == [
+                    .answerPing(.zero, LinkID(1)), .sendToLeader(.echo(bench.time), LinkID(1)),
+                    .lagging(milliseconds: lag),
+                ])
+        }
         _ = bench.fromLeader(.echo(sent + 1250))
         #expect(bench.pass(250).isEmpty)
     }

@@ -44,6 +44,14 @@ struct SyncPlanTests {
         #expect(SyncPlan.plan(learner: .none, leader: leader()) == .snapshot)
     }
 
+    @Test func `a learner that holds clients is truncated across epochs`() {
+        var leader = leader(prefersSnapshots: true)
+        #expect(SyncPlan.plan(learner: zxid(1, 6), leader: leader) == .snapshot)
+        leader.learnerHoldsClients = true
+        let plan = SyncPlan.plan(learner: zxid(1, 6), leader: leader)
+        #expect(plan == .truncate(after: zxid(1, 4), rest(2)))
+    }
+
     @Test func `a learner that is ahead in the same epoch is truncated`() {
         let plan = SyncPlan.plan(learner: zxid(2, 5), leader: leader())
         #expect(plan == .truncate(after: zxid(2, 2), []))

@@ -32,6 +32,15 @@ extension ConfigurationKey {
             "How long a leader and its quorum may be out of touch before there is an election; capped at `syncLimit`.",
             note: "Aviary's own key.")
         ConfigurationKey(
+            "holdConnections", .boolean(\.holdsConnections),
+            "Whether clients stay connected through a change of leader. If false, they are disconnected at once, as in Apache.",
+            note: "Aviary's own key.")
+        ConfigurationKey(
+            "observerLagLimit",
+            .number(\.quorum.observerLagLimit, in: 0...Int(Int32.max), of: "milliseconds"),
+            "How far an observer's link may lag before it stops serving; at least `syncLimit`.",
+            note: "Aviary's own key.")
+        ConfigurationKey(
             "joinOnly", .boolean(\.bootstrap.joinOnly),
             "Without data, this member waits for an existing ensemble, and never founds one.",
             note: "Aviary's own key.")

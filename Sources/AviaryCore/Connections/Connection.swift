@@ -43,6 +43,11 @@ struct Connection: Sendable {
     var sasl: (any SASLExchange)?
     var kerberos = KerberosState.unused
     var flow = ConnectionFlow()
+    /// When the client last renewed its session, in monotonic milliseconds.
+    var heardAt: Int64 = 0
+    /// The moves of its session that were applied during the handshake. One is its own; with more,
+    /// this connection may not be the session's latest.
+    var moveCount = 0
     /// The ids of watched paths, including some whose watches have fired; see `WatchTable`.
     var watched: [UInt32] = []
     /// Stale ids are dropped when `watched` reaches this size.
@@ -115,6 +120,7 @@ struct Connection: Sendable {
                 bytes <= settings.maximumIdentityBytes
             else { return false }
             identities.append(identity)
+            if !flow.waiting.isEmpty { flow.submitted.predatesLogin = true }
         }
         return true
     }

@@ -21,6 +21,8 @@ struct ConnectionFlow: Sendable {
         case window
         /// Memory beyond its share, while memory is short.
         case memory
+        /// A leader; see `ConnectionHolder`.
+        case election
     }
 
     /// The resources that the next request needs.
@@ -65,11 +67,17 @@ struct ConnectionFlow: Sendable {
     /// The memory beyond its share that the next request has been granted.
     var grantedBytes = 0
 
+    /// While the connection is held through a change of leader: when it is closed instead, in
+    /// monotonic milliseconds. Its new output may stem from a log that is not established, and waits.
+    var heldUntil: Int64?
+
     var input = InputQueue()
     /// Whether the driver was last told to read the socket.
     var isReading = true
 
     private(set) var waiting: Deque<Waiting> = []
+    /// The frames of the entries of `waiting` that are in flight, in an ensemble.
+    var submitted = SubmittedFrames()
     /// The total cost of `waiting`.
     private(set) var waitingCost = 0
     private(set) var expectedReplyBytes = 0
@@ -90,6 +98,8 @@ struct ConnectionFlow: Sendable {
     /// server has lost its role, because a client that still receives replies assumes that its
     /// session is alive.
     var discardsBacklog = false
+
+    var isHeld: Bool { heldUntil != nil }
 
     /// Whether the socket is unwritable, according to the driver's last report.
     var isBlocked: Bool { buffers.usage.unsent > 0 }
@@ -127,7 +137,8 @@ struct ConnectionFlow: Sendable {
         let first = waiting.popFirst()
         switch first {
         case .frame, .refusal: parkedCount -= 1
-        case .inFlight, nil: break
+        case .inFlight: submitted.removeFirst()
+        case nil: break
         }
         waitingCost -= first?.cost ?? 0
         expectedReplyBytes -= first?.expectedReplyBytes ?? 0

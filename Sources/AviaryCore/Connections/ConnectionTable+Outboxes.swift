@@ -10,7 +10,7 @@ extension ConnectionTable {
     mutating func takeOutbox(of slot: UInt32, _ context: inout StepContext) -> Outbox {
         guard self[slot].flow.pause == nil, self[slot].flow.buffers.usage.total == 0,
             !self[slot].flow.buffers.hasPieces,
-            self[slot].flow.overdue.isEmpty, self[slot].phase != .closing
+            self[slot].flow.overdue.isEmpty, self[slot].phase != .closing, !self[slot].flow.isHeld
         else { return takeBusyOutbox(of: slot, &context) }
         (self[slot].flow.isListed, self[slot].flow.isReading) = (false, true)
         return Outbox(bytes: exchange(&self[slot].flow.outbox, with: ByteBuffer()), next: .read)
@@ -24,7 +24,12 @@ extension ConnectionTable {
         self[slot].flow.isReading = outbox.wantsInput
         if self[slot].flow.isBlocked, outbox.next != .close { return outbox }
         self[slot].flow.isListed = false
-        if self[slot].flow.buffers.hasPieces {
+        if self[slot].flow.isHeld {
+            // Only the output from before the hold goes out.
+            guard self[slot].flow.buffers.blocksRequests else { return outbox }
+            outbox.bytes = slots[Int(slot)].flow.buffers.take(
+                byteCount: 0, &buffers, at: context.now)
+        } else if self[slot].flow.buffers.hasPieces {
             outbox.bytes = slots[Int(slot)].flow.buffers.take(
                 byteCount: context.settings.outboxPieceBytes, &buffers, at: context.now)
             context.turnWork += outbox.bytes.readableBytes / StepContext.bytesPerWork
@@ -40,6 +45,10 @@ extension ConnectionTable {
         let reason: Pause?
         if self[slot].flow.isBlocked {
             reason = .backlog
+        } else if self[slot].flow.isHeld, !self[slot].flow.buffers.blocksRequests {
+            // A client that hangs up now is not waited for.
+            if self[slot].flow.pause ?? .election != .election { pause(slot, .election, &context) }
+            return .read
         } else if self[slot].flow.buffers.hasPieces {
             return .takeMore
         } else if self[slot].phase == .closing {
@@ -77,11 +86,17 @@ extension ConnectionTable {
         let hasLeft = self[slot].phase == .ending || self[slot].end == .sessionOver
         if self[slot].end == nil {
             self[slot].end = end
+            if end == .roleChanged, self[slot].session != .none {
+                context.statistics.connectionsClosedByElections += 1
+            }
             if !end.isOrdinary {
                 context.effects.notices.append(.connectionEnded(self[slot].ended(end)))
             }
         }
-        if end.discardsBacklog, !hasLeft {
+        if self[slot].flow.heldUntil.take() != nil {
+            self[slot].flow.discardsBacklog = true
+            discardBuffers(of: slot, &context)
+        } else if end.discardsBacklog, !hasLeft {
             self[slot].flow.discardsBacklog = true
             if self[slot].flow.buffers.hasPieces { discardBuffers(of: slot, &context) }
         }

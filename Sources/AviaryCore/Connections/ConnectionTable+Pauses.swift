@@ -12,6 +12,7 @@ extension ConnectionTable {
     mutating func obstacle(to demand: Demand, on slot: UInt32, _ context: inout StepContext)
         -> Pause?
     {
+        if slots[Int(slot)].flow.isHeld { return .election }
         if slots[Int(slot)].phase == .establishing || slots[Int(slot)].kerberos.isChecking {
             return .login
         }
@@ -124,7 +125,7 @@ extension ConnectionTable {
                 replyWaiters.append(waiter)
             }
             buffers.scheduleSweep(at: context.now)
-        case nil, .turn, .backlog, .login, .rate: return
+        case nil, .turn, .backlog, .login, .rate, .election: return
         }
         context.statistics.throttleWaits += 1
     }
@@ -163,5 +164,26 @@ extension ConnectionTable {
         let limit = context.settings.throttledOpWaitMilliseconds
         return limit > 0 && (self[slot].flow.pause == .window || self[slot].flow.pause == .memory)
             && context.now.monotonicMilliseconds - self[slot].flow.pausedAt > limit
+    }
+
+    mutating func admission(
+        of frame: RawSpan, on slot: UInt32, _ access: AccessControl, _ context: inout StepContext
+    ) -> Admission {
+        var reader = JuteReader(frame)
+        guard self[slot].phase == .established,
+            let header = try? RequestHeader(from: &reader)
+        else { return .admit }
+        let code = OpCode(rawValue: header.type)
+        if code?.kind == .authentication { return .admit }
+        if self[slot].lacksIdentity(in: context.settings.requiredSchemes) {
+            return .unauthenticated
+        }
+        if isLate(slot, &context), code != .ping, code != .closeSession {
+            context.statistics.throttledOperations += 1
+            return .refuse(.throttledOp)
+        }
+        let isOver = tenants.refusesRequest(
+            code, on: &slots[Int(slot)], access)
+        return isOver ? .refuse(.quotaExceeded) : .admit
     }
 }

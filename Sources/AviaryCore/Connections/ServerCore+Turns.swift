@@ -30,9 +30,11 @@ extension ServerCore {
         // Frames that were read earlier do not renew a session, unless they have kept the server
         // from reading the client's pings.
         let isAlive = bytes.readableBytes > 0 || !connections[slot].flow.isReading
+        let takesTurn = takesTurn && !connections[slot].flow.isHeld
         let hasAdvanced = takesTurn && takeTurn(with: &bytes, on: slot)
         if !takesTurn { connections.postpone(&bytes, on: slot, &context) }
         if isAlive, hasAdvanced || connections[slot].flow.pause != nil {
+            connections[slot].heardAt = now.monotonicMilliseconds
             sessions.touch(connections[slot].session, at: now)
             if connections[slot].flow.pause == .memory {
                 var reply = exchange(&connections[slot].flow.outbox, with: ByteBuffer())
@@ -127,10 +129,13 @@ extension ServerCore {
                 if hasTenants, isDelayedByRate(frame, on: slot, reply: &reply) {
                     return (offset, .rate)
                 }
-                let admission = mayRefuse ? verdict(on: frame, slot) : .admit
+                let admission =
+                    mayRefuse
+                    ? connections.admission(of: frame, on: slot, database.access, &context) : .admit
                 if offset >= prefetched { prefetched = prefetch(bytes, from: offset) }
                 if range.count > SetWatchesCursor.sliceBytes,
-                    applySliceOfSetWatches(frame, admission, on: slot, reply: &reply)
+                    database.applySliceOfSetWatches(
+                        frame, admission, on: slot, reply: &reply, &connections, &context)
                 {
                     return (offset, .turn)
                 }
@@ -168,45 +173,4 @@ extension ServerCore {
 
     private static let workPerFrame = 8
     private static let workPerHandshake = 100
-
-    private mutating func verdict(on frame: RawSpan, _ slot: UInt32) -> Admission {
-        var reader = JuteReader(frame)
-        guard connections[slot].phase == .established,
-            let header = try? RequestHeader(from: &reader)
-        else { return .admit }
-        let code = OpCode(rawValue: header.type)
-        if code?.kind == .authentication { return .admit }
-        if connections[slot].lacksIdentity(in: settings.requiredSchemes) { return .unauthenticated }
-        if connections.isLate(slot, &context), code != .ping, code != .closeSession {
-            context.statistics.throttledOperations += 1
-            return .refuse(.throttledOp)
-        }
-        let isOver = connections.tenants.refusesRequest(
-            code, on: &connections.slots[Int(slot)], database.access)
-        return isOver ? .refuse(.quotaExceeded) : .admit
-    }
-
-    /// Applies the next slice of a long setWatches, unless it is the last one or is malformed.
-    ///
-    /// - Returns: true if the frame must stay in the input queue until the connection's next
-    ///   turn.
-    private mutating func applySliceOfSetWatches(
-        _ frame: RawSpan, _ admission: Admission, on slot: UInt32, reply: inout ByteBuffer
-    ) -> Bool {
-        let begun = connections[slot].setWatchesCursor.take()
-        var reader = JuteReader(frame)
-        guard admission == .admit, connections[slot].phase == .established,
-            connections[slot].flow.waiting.isEmpty, let header = try? RequestHeader(from: &reader),
-            let code = OpCode(rawValue: header.type), code.setsWatches
-        else { return false }
-        var cursor = begun ?? SetWatchesCursor(code, at: now)
-        defer { connections[slot].setWatchesCursor = cursor }
-        guard !cursor.isAtLastSlice(of: reader.remaining),
-            let slice = try? cursor.nextSlice(of: reader)
-        else { return false }
-        database.rearm(slice, on: slot, reply: &reply, &connections, &context)
-        connections[slot].answerPingEarly(
-            waitingSince: cursor.begunAt, tree.lastProcessedZxid, to: &reply, &context)
-        return true
-    }
 }

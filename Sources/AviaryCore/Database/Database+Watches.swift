@@ -1,4 +1,5 @@
 import AviaryWire
+import DequeModule
 import NIOCore
 
 extension Database {
@@ -100,7 +101,7 @@ extension Database {
         connections[slot].writeReply(header.xid, tree.lastProcessedZxid, to: &reply, &context)
     }
 
-    mutating func rearm(
+    private mutating func rearm(
         _ request: SetWatchesRequest, on slot: UInt32, reply: inout ByteBuffer,
         _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
@@ -131,5 +132,30 @@ extension Database {
         for path in request.persistent?.recursive ?? [] {
             arm(path.bytes.raw, .persistentRecursive, on: slot, &connections, &context)
         }
+    }
+
+    /// Applies the next slice of a long setWatches, unless it is the last one or is malformed.
+    ///
+    /// - Returns: true if the frame must stay in the input queue until the connection's next
+    ///   turn.
+    mutating func applySliceOfSetWatches(
+        _ frame: RawSpan, _ admission: Admission, on slot: UInt32, reply: inout ByteBuffer,
+        _ connections: inout ConnectionTable, _ context: inout StepContext
+    ) -> Bool {
+        let begun = connections[slot].setWatchesCursor.take()
+        var reader = JuteReader(frame)
+        guard admission == .admit, connections[slot].phase == .established,
+            connections[slot].flow.waiting.isEmpty, let header = try? RequestHeader(from: &reader),
+            let code = OpCode(rawValue: header.type), code.setsWatches
+        else { return false }
+        var cursor = begun ?? SetWatchesCursor(code, at: context.now)
+        defer { connections[slot].setWatchesCursor = cursor }
+        guard !cursor.isAtLastSlice(of: reader.remaining),
+            let slice = try? cursor.nextSlice(of: reader)
+        else { return false }
+        rearm(slice, on: slot, reply: &reply, &connections, &context)
+        connections[slot].answerPingEarly(
+            waitingSince: cursor.begunAt, tree.lastProcessedZxid, to: &reply, &context)
+        return true
     }
 }

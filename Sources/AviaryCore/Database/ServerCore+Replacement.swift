@@ -48,24 +48,25 @@ extension ServerCore {
         drive(event)
     }
 
-    /// The log was truncated after this zxid, and the tree was reloaded from disk.
-    package mutating func truncated(
-        to tree: consuming DataTree, after zxid: Zxid, at now: Now, into output: inout StepEffects
-    ) {
-        enter(&output, at: now)
-        defer { leave(&output) }
-        replace(tree)
-        drive(.truncated(after: zxid))
+    /// Keeps the tree, and with it the held connections, unless it has a transaction that goes.
+    mutating func truncate(after zxid: Zxid) {
+        let last = tree.lastProcessedZxid
+        let reloads = max(last.beginsEpoch ? peer.lastApplied : last, database.foreignUntil) > zxid
+        if reloads { unloadTree() } else { pipeline.truncate(after: zxid) }
+        context.effects.disk.append(.truncate(after: zxid, reloadsTree: reloads))
     }
 
-    /// The tree was rebuilt from the files, after a failed transfer of the leader's.
+    /// The tree was rebuilt from the files.
+    ///
+    /// - Parameter event: `truncated` or `treeReloaded`.
     package mutating func reloaded(
-        _ tree: consuming DataTree, at now: Now, into output: inout StepEffects
+        _ tree: consuming DataTree, for event: QuorumPeer.Event = .treeReloaded, at now: Now,
+        into output: inout StepEffects
     ) {
         enter(&output, at: now)
         defer { leave(&output) }
         replace(tree)
-        drive(.treeReloaded)
+        drive(event)
     }
 
     private mutating func replace(_ tree: consuming DataTree) {

@@ -5,7 +5,7 @@ import Zab
 /// Decides whether Keeper's extensions are announced.
 ///
 /// The server never has to withdraw an announcement: only the leader must understand Keeper's
-/// requests, and a change of leader closes every client connection.
+/// requests, and a change to a leader that does not closes the connections that use them.
 extension ServerCore {
     /// Whether a client that asks now is offered the extensions.
     package var announcesExtensions: Bool { database.announcesExtensions }
@@ -18,21 +18,17 @@ extension ServerCore {
     package var extensionBlockers: [ServerID] {
         guard settings.keeperExtensions else { return [settings.server] }
         if let leaderID, !extensionSupport.supporters.contains(leaderID) { return [leaderID] }
-        return Set(memberIDs).subtracting(extensionSupport.supporters).sorted()
+        return Set(membership.memberIDs).subtracting(extensionSupport.supporters).sorted()
     }
 
     /// The list that the driver stores, and passes to the next start.
     package var storedSupporters: [ServerID] { extensionSupport.stored }
 
-    private var memberIDs: [ServerID] {
-        (membership.committed.members + (membership.proposed?.members ?? [])).map(\.id)
-    }
-
     /// On a learner, reports to the leader which members are known to support the extensions. Call
     /// when the role has changed.
     mutating func reportExtensions() {
         guard settings.keeperExtensions else { return }
-        extensionSupport.restart(with: memberIDs)
+        extensionSupport.restart(with: membership.memberIDs)
         guard isLearner, let leaderID else { return }
         forwardSupporters(extensionSupport.supporters, of: settings.server)
         extensionSupport.forget(leader: leaderID)
@@ -65,7 +61,7 @@ extension ServerCore {
 
     private mutating func takeSupporters(_ list: [ServerID], of server: ServerID) {
         guard isLeading else { return forwardSupporters(list, of: server) }
-        extensionSupport.merge(list, of: server, members: memberIDs)
+        extensionSupport.merge(list, of: server, members: membership.memberIDs)
         publishSupporters()
     }
 
@@ -98,5 +94,11 @@ extension ServerCore {
         for link in extensionSupport.audience {
             drive(.answer(.extensions(supporters: extensionSupport.supporters), link))
         }
+    }
+}
+
+extension Membership {
+    fileprivate var memberIDs: [ServerID] {
+        (committed.members + (proposed?.members ?? [])).map(\.id)
     }
 }

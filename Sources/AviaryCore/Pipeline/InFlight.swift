@@ -65,24 +65,32 @@ struct ForwardedRequests: ~Copyable, Sendable {
     }
 
     /// A client of this server, or an observer that uses this server as its observer master.
-    enum Requester<Client: Sendable>: Sendable {
-        case client(Client)
+    enum Requester: Sendable {
+        case client(ConnectionID)
         case observer(LinkID)
+    }
+
+    /// Who is waiting for the answer to a sync.
+    enum Sync: Sendable {
+        case client(InFlight)
+        case observer(LinkID)
+        /// All held connections.
+        case holder
     }
 
     struct Revalidation: Sendable {
         let session: SessionID
-        let requester: Requester<ConnectionID>
+        let requester: Requester
     }
 
     private var writes = Backlog<Write>()
-    var syncs = Backlog<Requester<InFlight>>()
+    var syncs = Backlog<Sync>()
     private var revalidations: Deque<Revalidation> = []
     /// Sessions that observers reported as active, for the next reply to the leader's ping.
     var touched: [SessionID: SessionTouch] = [:]
     /// The connection or observer that last resumed each session through this server. It is tracked
     /// here because the leader cannot distinguish this server from its observers.
-    var owners: [SessionID: Requester<ConnectionID>] = [:]
+    var owners: [SessionID: Requester] = [:]
 
     var count: Int { writes.count + syncs.count }
 
@@ -95,8 +103,24 @@ struct ForwardedRequests: ~Copyable, Sendable {
         writes.popFirst { $0.session == header.session && $0.cxid == header.cxid }
     }
 
+    func hasMoved(_ session: SessionID, from link: LinkID) -> Bool {
+        switch owners[session] {
+        case .client: true
+        case .observer(let owner): owner != link
+        case nil: false
+        }
+    }
+
+    /// The sessions that were active on this server and on its observers.
+    mutating func takeTouched(with own: [SessionTouch]) -> [SessionTouch] {
+        if touched.isEmpty { return own }
+        for touch in own { touched[touch.session] = touch }
+        defer { touched.removeAll(keepingCapacity: true) }
+        return touched.values.sorted { $0.session < $1.session }
+    }
+
     /// Removes the oldest pending revalidation of a session, and returns its requester.
-    mutating func takeRevalidation(of session: SessionID) -> Requester<ConnectionID>? {
+    mutating func takeRevalidation(of session: SessionID) -> Requester? {
         guard let index = revalidations.firstIndex(where: { $0.session == session }) else {
             return nil
         }
@@ -117,6 +141,14 @@ extension InFlight.Caller {
 extension ForwardedRequest {
     /// The op code that the client sent; nil if it is unknown.
     var opCode: OpCode? { type == Self.extendedMultiType ? .multi : OpCode(rawValue: type) }
+
+    init(syncing session: SessionID) {
+        var body = ByteBuffer()
+        body.writeJute(Path.root.bytes)
+        self.init(
+            session: session, cxid: 0, type: OpCode.sync.rawValue, body: body.readableBytesSpan,
+            identities: nil)
+    }
 
     init(creating session: SessionID, timeoutMilliseconds: Int32) {
         self.init(

@@ -36,34 +36,31 @@ extension ServerCore {
         var reader = JuteReader(bytes)
         let header = try TxnHeader(from: &reader)
         var record = CommittedRecord(reader, requestedCodes)
+        var caller = asked
+        if !holder.isEmpty, let held = claimHeld(header) { (caller, record.requestedCodes) = held }
+        if header.isMove, !isLeading {
+            sessions.applyMove(
+                of: header.session, resumedBy: forwarded.owners[header.session], &connections,
+                &context)
+        }
         let isObserved = database.observedChanges?.take() ?? false
         database.events.areWanted = !database.watches.isEmpty || isObserved
         if settings.audits { try audit(bytes) }
         let (result, digest) = try pipeline.apply(
             header, &record, to: &database.tree, firing: &database.events)
-        if isInStep { measure(header, proposedAt: asked.arrivedAt) }
+        if isInStep {
+            context.statistics.count(
+                header, proposedAt: asked.arrivedAt, isMember: isMember, isLeading: isLeading,
+                at: now)
+        }
         if !database.checkDigest(digest, at: header.zxid, &context) { drive(.digestMismatch) }
         if database.events.areWanted {
             database.notifyOfEvents(header.zxid, isObserved: isObserved, &connections, &context)
         }
-        var caller = asked
         if forwarded.count > 0, let write = forwarded.claim(header) {
             caller = InFlight.Caller(asked, write)
             record.requestedCodes = write.requestedCodes
         }
         answer(caller, header, result, of: record)
-    }
-
-    private mutating func measure(_ header: TxnHeader, proposedAt: Int64) {
-        context.statistics.quorum.propagation.add(ageOf: header, at: now)
-        guard isMember else { return }
-        if isLeading {
-            context.statistics.commits += 1
-            context.statistics.quorum.quorumAcknowledgement.add(
-                now.monotonicMilliseconds - proposedAt)
-        } else {
-            context.statistics.quorum.commitsReceived += 1
-            context.statistics.quorum.commit.add(ageOf: header, at: now)
-        }
     }
 }

@@ -23,7 +23,7 @@ extension ServerCore {
 
     /// Forwards a client's write. The leader validates it, and rejects it if it is malformed.
     mutating func forwardWrite(
-        _ header: RequestHeader, _ code: OpCode, _ reader: consuming JuteReader, on slot: UInt32,
+        _ header: RequestHeader, _ code: OpCode, _ reader: JuteReader, on slot: UInt32,
         reply: inout ByteBuffer
     ) {
         let body = reader.span(reader.position..<reader.position + reader.remaining)
@@ -41,23 +41,23 @@ extension ServerCore {
             session: connections[slot].session, cxid: header.xid, type: type, body: body,
             identities: connections[slot].identities)
         if code == .sync {
-            forwardSync(request, on: slot, reply: &reply)
+            forwardSync(request, reader, on: slot, reply: &reply)
             return
         }
         if code == .closeSession { connections[slot].phase = .ending }
-        awaitTransaction(header.xid, code, JuteReader(body), removalBytes: removalBytes, on: slot)
+        awaitTransaction(header.xid, code, reader, removalBytes: removalBytes, on: slot)
         forward(request, requestedCodes: requestedCodes, for: connections[slot].id)
     }
 
     private mutating func forwardSync(
-        _ request: ForwardedRequest, on slot: UInt32, reply: inout ByteBuffer
+        _ request: ForwardedRequest, _ body: JuteReader, on slot: UInt32, reply: inout ByteBuffer
     ) {
-        var reader = JuteReader(request.body)
+        var reader = body
         guard let sync = try? PathRequest(from: &reader) else {
             refuse(request.cxid, .marshallingError, on: slot, reply: &reply)
             return
         }
-        connections.wait(.inFlight(cost: request.body.byteCount), on: slot)
+        awaitLeader(body, cost: request.body.byteCount, on: slot)
         let waiting = InFlight(
             zxid: .zero, work: .sync(path: sync.path),
             caller: InFlight.Caller(
@@ -78,7 +78,7 @@ extension ServerCore {
     /// requests from this server as soon as it has the revalidation. A request that was delayed on
     /// the earlier connection would then run after later ones.
     private mutating func beginRevalidation(
-        of session: SessionID, for requester: ForwardedRequests.Requester<ConnectionID>
+        of session: SessionID, for requester: ForwardedRequests.Requester
     ) {
         sessions.cutOff(session, .movedOn, &connections, &context)
         forwarded.owners[session] = requester
@@ -99,6 +99,7 @@ extension ServerCore {
                 }
                 connections.openWindow(&context)
             case .observer(let link): drive(.answer(.sync, link))
+            case .holder: holder.isSettled = true
             case nil: break
             }
         case .revalidated(let session, let isValid):
@@ -135,12 +136,7 @@ extension ServerCore {
                 request: .createSession, xid: 0, connection: id,
                 arrivedAt: now.monotonicMilliseconds))
         forwarded.syncs.append(.client(waiting))
-        var body = ByteBuffer()
-        body.writeJute(Path.root.bytes)
-        let request = ForwardedRequest(
-            session: session, cxid: 0, type: OpCode.sync.rawValue, body: body.readableBytesSpan,
-            identities: nil)
-        drive(.forward(.request(request)))
+        drive(.forward(.request(ForwardedRequest(syncing: session))))
     }
 
     /// Relays an observer's message to the leader, which treats the observer's clients as ours.
@@ -149,7 +145,7 @@ extension ServerCore {
     mutating func relay(_ message: LearnerMessage, from link: LinkID) {
         switch message {
         case .request(let request):
-            if hasMoved(request.session, from: link) {
+            if forwarded.hasMoved(request.session, from: link) {
                 // Disconnect the observer. Only the leader can reject a single request, and without
                 // a reply the observer would block.
                 context.effects.notices.append(
@@ -160,19 +156,13 @@ extension ServerCore {
             if request.type == OpCode.sync.rawValue { forwarded.syncs.append(.observer(link)) }
         case .revalidate(let session, _):
             beginRevalidation(of: session, for: .observer(link))
+        case .reclaim(let touched, _):
+            for touch in touched { forwarded.owners[touch.session] = .observer(link) }
         case .ping(_, let touched):
             for touch in touched { forwarded.touched[touch.session] = touch }
             return
         default: return
         }
         drive(.forward(message))
-    }
-
-    private func hasMoved(_ session: SessionID, from link: LinkID) -> Bool {
-        switch forwarded.owners[session] {
-        case .client: true
-        case .observer(let owner): owner != link
-        case nil: false
-        }
     }
 }

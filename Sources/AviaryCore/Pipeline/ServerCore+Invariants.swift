@@ -15,13 +15,7 @@ extension ServerCore {
             pipeline.lastProposed >= tree.lastProcessedZxid, "what is applied was proposed")
         // A learner proposes nothing, and knows the sessions of its own connections only.
         if isLeading && pipeline.isEmpty {
-            precondition(
-                pipeline.preparer.outstanding.hasNoACL,
-                "a list is kept for what is outstanding alone")
-            precondition(
-                pipeline.preparer.outstanding.isEmpty, "what is applied is not outstanding")
-            precondition(
-                pipeline.preparer.outstanding.digest == tree.digest, "the digest was foretold")
+            pipeline.checkIdle(digest: tree.digest)
             let known = sessions.tracker.sessions.filter { !$0.value.isLocal }.keys
             precondition(
                 Set(known) == Set(tree.sessions.keys), "the sessions are those of the tree")

@@ -16,6 +16,8 @@ extension ServerCore {
             if settings.audits { audits.confirm(zxid, by: writer, over: link) }
         case .ping(_, let touched):
             for touch in touched { sessions.touch(touch.session, at: now) }
+        case .reclaim(let list, let applied):
+            sessions.reclaim(list, for: link, applied: applied, at: now)
         // A revalidation must not overtake the requests that its session sent on an earlier connection.
         case .request, .revalidate:
             if learnerWindows.admits(message, over: link, committed: tree.lastProcessedZxid) {

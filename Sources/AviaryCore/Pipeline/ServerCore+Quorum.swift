@@ -107,15 +107,17 @@ extension ServerCore {
                 receive(message)
             case .answerPing(let zxid, let link):
                 context.effects.peers.append(
-                    .sendToLeader(.ping(zxid, touched: takeTouched()), link))
+                    .sendToLeader(
+                        .ping(zxid, touched: forwarded.takeTouched(with: sessions.takeTouched())),
+                        link))
                 settleAudits()
             case .lagging(let milliseconds):
                 sessions.disconnectClients(outlastedBy: milliseconds, &connections, &context)
             case .installSnapshot:
                 context.effects.disk.append(.installSnapshot(snapshotOfIncoming()))
+            case .truncate(let zxid): truncate(after: zxid)
             case .unloadTree: unloadTree()
             case let other:
-                if case .truncate = other { unloadTree() }
                 if case .disconnectLearner(let link) = other { forgetLearner(link) }
                 context.pass(on: other, database.tree)
             }
@@ -129,15 +131,6 @@ extension ServerCore {
         learnerWindows.remove(link)
         learnerTreeLimits.disconnect(link)
         updateTreeLimit()
-    }
-
-    /// The sessions that were active on this server and on its observers.
-    private mutating func takeTouched() -> [SessionTouch] {
-        let own = sessions.takeTouched()
-        if forwarded.touched.isEmpty { return own }
-        for touch in own { forwarded.touched[touch.session] = touch }
-        defer { forwarded.touched.removeAll(keepingCapacity: true) }
-        return forwarded.touched.values.sorted { $0.session < $1.session }
     }
 
     /// - Returns: whether a snapshot is due.
@@ -161,6 +154,11 @@ extension ServerCore {
 
     mutating func changed(to role: QuorumPeer.Role) {
         if isReadOnly { abandonClients() }
+        if role == .looking {
+            pipeline.abandonCallers()
+            holder.begin(after: peer.lastService, sessions, database.tree, &connections, &context)
+            peer.holdClients(until: holder.lastDeadline)
+        }
         if isMember && role != .looking {
             let time = now.monotonicMilliseconds - roleSince
             context.statistics.quorum.unavailable.add(time)
@@ -172,6 +170,8 @@ extension ServerCore {
         readOnlyFrom = nil
         sessions.restart(
             with: tree.sessions, overlap: role == .leading ? peer.overlap : nil, at: now)
+        sessions.attach(
+            holder.all(in: connections), isLeading: role == .leading, connections, at: now)
         forwarded = ForwardedRequests()
         learnerWindows.removeAll()
         connections.tenants.forgetProposals(upTo: Zxid(.max))
@@ -179,9 +179,7 @@ extension ServerCore {
             for: role == .looking ? SubtreeTenants() : connections.tenants.subtrees)
         pipeline.beginRole(with: database.tree)
         switch role {
-        case .looking:
-            abandonClients()
-            awaitReadOnly()
+        case .looking: awaitReadOnly()
         case .leading:
             reaper = ContainerReaper(settings: settings, at: now)
             context.effects.notices += tree.sequenceWarnings
@@ -196,6 +194,7 @@ extension ServerCore {
         exchangeTreeLimits()
         reportExtensions()
         updateAnnouncement()
+        if role != .looking { reclaimHeld() }
         if isMember { context.effects.notices.append(.roleChanged(role)) }
     }
 
@@ -211,6 +210,8 @@ extension ServerCore {
         readOnlyFrom = nil
         let isTrusted = [.complete, .torn, .recovering(hadData: false)].contains(peer.condition)
         guard peer.role == .looking, isTrusted, isTreeLoaded else { return }
+        if !holder.isEmpty { abandonClients() }
+        sessions.restart(with: tree.sessions, overlap: nil, at: now)
         isReadOnly = true
         context.effects.notices.append(.readOnlyBegun)
     }
@@ -219,6 +220,7 @@ extension ServerCore {
     /// outcome after reconnecting.
     mutating func abandonClients() {
         pipeline.abandonCallers()
+        holder.end()
         for slot in connections.slotsInUse { connections.close(slot, .roleChanged, &context) }
     }
 }

@@ -15,7 +15,10 @@ extension ServerCore {
             context.statistics.connectionsWithoutLeader += 1
             return connections.close(slot, .notServing, &context)
         }
-        let mode: SessionLifecycle.Mode = isReadOnly ? .readOnly : isLearner ? .learner : .leader
+        let waits =
+            request.session != .none && (peer.logsMoves || pipeline.hasRequest(of: request.session))
+        let mode: SessionLifecycle.Mode =
+            isReadOnly ? .readOnly : isLearner ? .learner : .leader(resumesAtOnce: !waits)
         let connection = connections[slot].id
         switch sessions.handshake(
             request, as: mode, on: slot, reply: &reply, database, &connections, &context)
@@ -24,6 +27,7 @@ extension ServerCore {
         case .create(let id):
             submitSession(
                 id, timeoutMilliseconds: connections[slot].timeoutMilliseconds, for: connection)
+        case .move(let id): confirmSession(id, for: connection)
         case .revalidate(let id) where isLearner: revalidate(id, on: slot)
         case .revalidate(let id):
             guard isReadOnly || decideEnd(of: id, for: connection) else { return }
@@ -75,11 +79,18 @@ extension ServerCore {
     /// A learner matches transactions with requests by session and xid, and some clients restart
     /// their xids on each connection. The answer therefore waits until the session's earlier
     /// transactions are applied, so that none of them can be mistaken for the result of a new
-    /// request.
+    /// request. The move is logged for members that hold an earlier connection of the session.
     mutating func confirmSession(
         _ id: SessionID, for connection: ConnectionID? = nil, over link: LinkID? = nil
     ) {
-        if pipeline.hasRequest(of: id) {
+        if isLeading, peer.logsMoves {
+            let origin = Origin(
+                session: id, identities: [], xid: TxnHeader.moveCxid, connection: nil)
+            proposeError(.sessionMoved, .error, for: origin)
+            guard isLeading else { return }
+            sessions.noteMove(of: id, at: pipeline.lastProposed)
+            deferRevalidation(of: id, isValid: true, for: connection, over: link)
+        } else if pipeline.hasRequest(of: id) {
             // A learner may have received a closeSession proposal since the leader confirmed the
             // session.
             let isEnding = isLearner && pipeline.hasRequest(of: id, .closeSession)
@@ -89,7 +100,7 @@ extension ServerCore {
         }
     }
 
-    private mutating func deferRevalidation(
+    mutating func deferRevalidation(
         of id: SessionID, isValid: Bool, for connection: ConnectionID?, over link: LinkID?
     ) {
         let caller = InFlight.Caller(

@@ -72,8 +72,18 @@ extension ServerCore {
     mutating func awaitTransaction(
         _ xid: Int32, _ code: OpCode, _ body: JuteReader, removalBytes: Int = 0, on slot: UInt32
     ) {
-        connections.wait(.inFlight(cost: body.remaining + removalBytes), on: slot)
+        awaitLeader(body, cost: body.remaining + removalBytes, on: slot)
         if settings.audits { audits.note(xid, code, body, on: connections[slot], knownDigests) }
+    }
+
+    /// - Parameter request: a reader of the whole frame, at any position.
+    @inline(__always)
+    mutating func awaitLeader(_ request: JuteReader, cost: Int, on slot: UInt32) {
+        connections.wait(.inFlight(cost: cost), on: slot)
+        if isMember {
+            connections[slot].flow.submitted.append(
+                request.span(0..<request.position + request.remaining))
+        }
     }
 
     mutating func submit(_ body: borrowing WriteBody, for origin: Origin) {
@@ -181,7 +191,7 @@ extension ServerCore {
             ) { $0.write(request.path?.bytes) }
             return
         }
-        connections.wait(.inFlight(cost: request.path?.bytes.count ?? 0), on: slot)
+        awaitLeader(reader, cost: request.path?.bytes.count ?? 0, on: slot)
         let caller = InFlight.Caller(
             request: .sync, xid: header.xid, connection: connections[slot].id,
             arrivedAt: now.monotonicMilliseconds)

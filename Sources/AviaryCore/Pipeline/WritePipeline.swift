@@ -221,6 +221,18 @@ struct WritePipeline: ~Copyable, Sendable {
         inFlight.updateAll { $0.caller.connection = nil }
     }
 
+    /// Traps if a leader without proposals still has outstanding changes.
+    func checkIdle(digest: UInt64) {
+        precondition(preparer.outstanding.hasNoACL, "only outstanding changes keep an ACL")
+        precondition(preparer.outstanding.isEmpty, "applied changes are not outstanding")
+        precondition(preparer.outstanding.digest == digest, "the digest is the predicted one")
+    }
+
+    mutating func truncate(after zxid: Zxid) {
+        inFlight.removeAll { $0.zxid > zxid }
+        lastProposed = zxid
+    }
+
     /// Starts over on a tree that replaces the history.
     mutating func reset(to tree: borrowing DataTree) {
         inFlight.removeAll()

@@ -37,7 +37,9 @@ extension ServerCore {
             let id = connections[slot].session
             sessions.upgrade(id)
             submitSession(id, timeoutMilliseconds: connections[slot].timeoutMilliseconds, for: nil)
-            return true
+            // A leader steps down when it runs out of zxids.
+            if !isInStep { connections.close(slot, .roleChanged, &context) }
+            return isInStep
         case .propose: return true
         }
     }

@@ -11,8 +11,8 @@ struct SessionLifecycle: ~Copyable, Sendable {
     private static let workPerExpiry = 4
 
     /// How this server serves clients.
-    enum Mode {
-        case leader
+    enum Mode: Equatable {
+        case leader(resumesAtOnce: Bool)
         case learner
         case readOnly
     }
@@ -22,6 +22,8 @@ struct SessionLifecycle: ~Copyable, Sendable {
         /// The client has been answered, or its connection closed.
         case finished
         case create(SessionID)
+        /// The session is valid, but its move to this connection has to wait for a commit.
+        case move(SessionID)
         /// The session is not known to be valid here, so the ensemble decides.
         case revalidate(SessionID)
     }
@@ -124,7 +126,7 @@ struct SessionLifecycle: ~Copyable, Sendable {
         connections[slot].phase = .establishing
         connections[slot].statistics.lastOperation = .createSession
         let isLocal = context.settings.localSessions || mode == .readOnly
-        if isLocal || mode == .leader {
+        if isLocal || mode != .learner {
             tracker.add(
                 id, timeoutMilliseconds: connections[slot].timeoutMilliseconds,
                 owner: .connection(connections[slot].id), isLocal: isLocal, at: context.now)
@@ -152,6 +154,13 @@ struct SessionLifecycle: ~Copyable, Sendable {
             connections.close(slot, .notServing, &context)
         } else if request.password != id.password {
             refuseSession(on: slot, .wrongPassword(id), reply: &reply, &connections, &context)
+        } else if isKnown, mode == .leader(resumesAtOnce: false), tracker[id]?.isLocal == false {
+            cutOff(id, .movedOn, &connections, &context)
+            (connections[slot].session, connections[slot].phase) = (id, .establishing)
+            tracker.attach(
+                id, to: .connection(connections[slot].id),
+                timeoutMilliseconds: connections[slot].timeoutMilliseconds, at: context.now)
+            return .move(id)
         } else if isKnown && (mode != .learner || tracker[id]?.isLocal == true) {
             resume(id, on: slot, reply: &reply, &connections, &context)
         } else {
@@ -280,6 +289,51 @@ struct SessionLifecycle: ~Copyable, Sendable {
             let isOwn = id.rawValue >> 56 & 0xff == context.settings.server.rawValue & 0xff
             return context.settings.localSessions && !isOwn && !closed.contains(id)
                 ? nil : .sessionExpired
+        }
+    }
+
+    // MARK: Held connections
+
+    /// Gives held connections their sessions back after a `restart`.
+    mutating func attach(
+        _ list: [ConnectionHolder.Held], isLeading: Bool, _ connections: borrowing ConnectionTable,
+        at now: Now
+    ) {
+        for held in list {
+            let timeout = connections[held.connection.slot].timeoutMilliseconds
+            let owner = SessionTracker.Owner.connection(held.connection)
+            if isLeading, !held.isLocal {
+                tracker.attach(held.session, to: owner, timeoutMilliseconds: timeout, at: now)
+            } else {
+                tracker.add(
+                    held.session, timeoutMilliseconds: timeout, owner: owner, isLocal: held.isLocal,
+                    at: now)
+            }
+        }
+    }
+
+    /// Gives a learner the sessions that it has held, except those with a move that it has yet to see.
+    mutating func reclaim(_ list: [SessionTouch], for link: LinkID, applied: Zxid, at now: Now) {
+        for held in list {
+            guard let session = tracker[held.session], session.movedAt <= applied, !session.isLocal
+            else { continue }
+            tracker.attach(
+                held.session, to: .learner(link), timeoutMilliseconds: held.timeoutMilliseconds,
+                at: now)
+        }
+    }
+
+    mutating func noteMove(of id: SessionID, at zxid: Zxid) { tracker.noteMove(of: id, at: zxid) }
+
+    /// On a learner, closes the connection that a session has left. A connection is established only
+    /// after its own move has been applied.
+    func applyMove(
+        of id: SessionID, resumedBy requester: ForwardedRequests.Requester?,
+        _ connections: inout ConnectionTable, _ context: inout StepContext
+    ) {
+        cutOff(id, .movedOn, &connections, &context)
+        if case .client(let new) = requester, connections.contains(new) {
+            connections[new.slot].moveCount += 1
         }
     }
 

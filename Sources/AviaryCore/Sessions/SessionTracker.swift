@@ -24,6 +24,8 @@ struct SessionTracker: Sendable {
         /// The owner, which alone may send requests for the session; if nil, the first sender
         /// claims it.
         var owner: Owner?
+        /// The zxid of the last move that this leader has logged.
+        fileprivate(set) var movedAt = Zxid.zero
         /// Only this server knows the session; see `ServerSettings.localSessions`.
         fileprivate(set) var isLocal = false
         /// Whether the session has been active since the last `takeTouched`.
@@ -120,6 +122,8 @@ struct SessionTracker: Sendable {
         if sessions[id]?.isLocal == true { localCount -= 1 }
         sessions[id]?.isLocal = false
     }
+
+    mutating func noteMove(of id: SessionID, at zxid: Zxid) { sessions[id]?.movedAt = zxid }
 
     mutating func markClosing(_ id: SessionID) { sessions[id]?.isClosing = true }
 

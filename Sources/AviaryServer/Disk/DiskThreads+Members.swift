@@ -35,15 +35,20 @@ extension DiskThreads {
                 try member.withLock { member throws(StorageError) in
                     try member?.save(leaderVoters: list)
                 }
-            case .truncate(let zxid):
+            case .truncate(let zxid, let reloadsTree):
                 try truncate(after: zxid)
-                driver.truncated(to: try recoverTree(), after: zxid)
+                let event = QuorumPeer.Event.truncated(after: zxid)
+                if reloadsTree {
+                    driver.reloaded(try recoverTree(), for: event)
+                } else {
+                    driver.done(event)
+                }
             case .release: break
             case .reloadTree:
                 logger.notice(
                     "the leader's snapshot did not arrive; reloading this member's own data")
                 try log.withLock { log throws(StorageError) in try log.roll() }
-                driver.reloaded(try recoverTree())
+                driver.reloaded(try recoverTree(), for: .treeReloaded)
             case .installSnapshot(let snapshot):
                 try install(snapshot, driver)
                 driver.snapshotInstalled()

@@ -6,8 +6,8 @@ import Zab
 
 /// How far the log has been read for one learner.
 struct LogCursor: Sendable {
-    /// Whether the learner has already been sent a snapshot or a batch. If so, the remaining
-    /// transactions are read from the log regardless of their size.
+    /// Whether the learner holds clients, or has been sent a snapshot or a batch. If so, the
+    /// remaining transactions are read from the log regardless of their size.
     var isStreaming = false
     var position: LogHistory.Position?
     /// The read in progress, between two of its steps.

@@ -61,6 +61,12 @@ enum MetricHelp {
         "diff_count": "Learners synchronized with a diff.",
         "digest_mismatches_count":
             "Digest mismatches: transactions after which this server's tree differed from the leader's.",
+        "election_closed_connections_total":
+            "Connections closed because this member lost its leader, at once or after a hold.",
+        "election_held_connections_total":
+            "Connections held open when this member lost its leader.",
+        "election_resubmitted_requests_total":
+            "Writes and syncs of held connections that were submitted again.",
         "election_time": "Duration of a leader election, in ms.",
         "ensemble_auth_fail": "Clients that named another ensemble.",
         "ensemble_auth_skip": "Clients that named no ensemble.",

@@ -196,7 +196,7 @@ final class LearnerLink: ChannelInboundHandler {
         switch message {
         case .ack(_, let count): received.all += count
         case .followerInfo, .observerInfo, .ackEpoch, .catchingUp, .digestMismatch, .echo, .audited,
-            .treeLimit, .extensions:
+            .treeLimit, .extensions, .reclaim:
             received.all += 1
         case .ping, .revalidate, .request, .unknown:
             received.all += 1
@@ -224,7 +224,9 @@ final class LearnerLink: ChannelInboundHandler {
     /// - Returns: false if the link was closed, because the peer may not use the id that it claims.
     private func introduced(_ message: LearnerMessage) -> Bool {
         switch message {
-        case .followerInfo(let info, _), .observerInfo(let info, _): server = info?.server
+        case .followerInfo(let info, _), .observerInfo(let info, _):
+            server = info?.server
+            logCursor.isStreaming = info?.summary?.holdsClients == true
         default: break
         }
         if let server, !admits(server) {

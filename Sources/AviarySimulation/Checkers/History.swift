@@ -1,3 +1,4 @@
+import AviaryCore
 import AviaryWire
 import Zab
 
@@ -12,6 +13,11 @@ struct History {
 
     private(set) var entries: [Entry] = []
     private(set) var model: TreeModel
+    /// The number of each session's last committed write. Clients put it into their data, so it also
+    /// identifies a write whose xid was reused.
+    private var written: [SessionID: Int] = [:]
+    /// The number of the last write that each session sent on an earlier connection.
+    private var settled: [SessionID: Int] = [:]
 
     init(_ model: TreeModel) {
         self.model = model
@@ -30,7 +36,40 @@ struct History {
     /// - Returns: the invariant that committing the transaction violates, if any, and why.
     mutating func commit(_ transaction: LogEntry, at place: Ledger.Place) -> TreeModel.Objection? {
         entries.append(Entry(place: place, transaction: transaction))
-        return model.apply(transaction)
+        return model.apply(transaction) ?? checkOrder(of: transaction)
+    }
+
+    mutating func settle(upTo number: Int, of session: SessionID) { settled[session] = number }
+
+    private mutating func checkOrder(of entry: LogEntry) -> TreeModel.Objection? {
+        let (session, zxid) = (entry.header.session, entry.header.zxid)
+        guard model.hasNumberedWrites, let number = Self.number(in: entry.txn) else { return nil }
+        if let last = written.updateValue(number, forKey: session), number <= last {
+            return (
+                .writtenOnce,
+                "\(zxid) is write \(number) of session \(session), after write \(last)"
+            )
+        }
+        guard number <= settled[session] ?? 0 else { return nil }
+        return (
+            .settledOnReconnect,
+            "\(zxid) is write \(number) of session \(session), which has reconnected since"
+        )
+    }
+
+    /// Parses `SimulatedClient.data`.
+    private static func number(in txn: Txn) -> Int? {
+        let data: [UInt8]?
+        switch txn {
+        case .create(let create): data = create.data
+        case .setData(let path, let value, _) where !ReservedPath.covers(path): data = value
+        case .multi(let parts): return parts.lazy.compactMap { number(in: $0.txn) }.first
+        default: return nil
+        }
+        let digits = (data ?? []).drop { $0 != UInt8(ascii: "-") }.dropFirst().prefix {
+            $0 != UInt8(ascii: ".")
+        }
+        return Int(String(decoding: digits, as: UTF8.self))
     }
 
     /// The committed transaction of a zxid.

@@ -126,7 +126,7 @@ extension ProtocolChecker {
             entries.append(History.Entry(place: place, transaction: transaction))
             place = ledger[place].previous
         }
-        history = History(TreeModel(knowsLocalSessions: knowsLocalSessions))
+        history = History(emptyModel)
         for entry in entries.reversed() {
             if let (invariant, detail) = history.commit(entry.transaction, at: entry.place) {
                 fail(invariant, detail)

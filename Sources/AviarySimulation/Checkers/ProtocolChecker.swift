@@ -39,7 +39,7 @@ struct ProtocolChecker {
     var hadRollback = false
     /// Whether a member may commit a transaction that is still queued for its own disk.
     var allowsDiskBypass = true
-    let knowsLocalSessions: Bool
+    let emptyModel: TreeModel
     /// How long a quorum of new voters waits for the remaining voters; nil means forever.
     let foundingWait: Int64?
     /// The leader of each epoch.
@@ -50,11 +50,11 @@ struct ProtocolChecker {
         voters = Array(0..<knobs.voters)
         self.knobs = knobs
         mayLead = knobs.mayLead
-        knowsLocalSessions = knobs.localSessions
+        emptyModel = TreeModel(knobs)
         // Allow for a member's clock running fast.
         foundingWait =
             knobs.foundsWithAllVoters ? nil : min(knobs.initLimit * knobs.tick, 10_000_000) * 9 / 10
-        history = History(TreeModel(knowsLocalSessions: knobs.localSessions))
+        history = History(TreeModel(knobs))
         replicas = Array(repeating: Replica(), count: knobs.members)
     }
 

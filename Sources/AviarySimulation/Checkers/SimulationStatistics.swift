@@ -91,6 +91,8 @@ package struct SimulationStatistics: Hashable, Sendable {
         case fullTrees
         /// Members that went back to their own files, because a leader's snapshot did not arrive.
         case treesReloaded
+        case connectionsHeld
+        case requestsResubmitted
 
         package var name: String { "\(self)" }
 

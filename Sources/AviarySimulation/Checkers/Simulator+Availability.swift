@@ -128,7 +128,12 @@ extension Simulator {
     private func checkProgress() {
         // A member cannot follow a leader that is missing from its file.
         let doListsDiffer = members.contains { $0.quorum.ensemble != members[0].quorum.ensemble }
-        guard !doListsDiffer, let majority = healthyMajority else {
+        // An ensemble without a transaction cannot outvote a foreign disk; see guarantee 4.
+        let awaitsOperator = members.contains {
+            guard case .foreignLists = $0.server?.core.waiting else { return false }
+            return hadOtherHistory && checker.replicas[$0.index].log == .start
+        }
+        guard !doListsDiffer, !awaitsOperator, let majority = healthyMajority else {
             availability.awaited = nil
             return
         }
@@ -181,23 +186,29 @@ extension Simulator {
 
     /// Checks that every serving member has applied the transactions that were committed more than
     /// `syncLimit` plus two leader timeouts ago.
+    /// An observer may lag by `observerLagLimit` instead, in addition to its master.
     private func checkLag() {
-        let hops: Int64 = knobs.hasObserverMasters ? 2 : 1
-        let limit = hops * knobs.syncLimit * knobs.tick + Self.progressLimit
+        let syncTime = knobs.syncLimit * knobs.tick
+        let observerTime = (knobs.hasObserverMasters ? 3 : 2) * syncTime
         availability.commits.append((checker.history.entries.count, now))
-        guard let old = availability.commits.first, now - old.time >= limit else { return }
-        availability.commits.removeFirst()
+        if now - availability.commits[0].time > 2 * (observerTime + Self.progressLimit) {
+            availability.commits.removeFirst()
+        }
         // Allow time after a change, because a process that has just resumed has not yet noticed
         // its expired timeouts.
         guard checker.losses.isEmpty, now - availability.changedAt > Self.progressLimit
         else { return }
-        for member in members
-        where isServing(member)
-            && checker.ledger[checker.replicas[member.index].tree].count < old.count
-        {
+        for member in members where isServing(member) {
+            let time = if case .observing = member.role { observerTime } else { syncTime }
+            guard
+                let old = availability.commits.last(where: {
+                    now - $0.time >= time + Self.progressLimit
+                }),
+                checker.ledger[checker.replicas[member.index].tree].count < old.count
+            else { continue }
             fail(
-                .lagIsBounded, "\(member.id) serves a tree that is \(limit / 1000) ms old: \(roles)"
-            )
+                .lagIsBounded,
+                "\(member.id) serves a tree that is \((now - old.time) / 1000) ms old: \(roles)")
         }
     }
 }

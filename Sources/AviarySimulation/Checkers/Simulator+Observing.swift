@@ -52,6 +52,8 @@ extension Simulator {
         server.lastContact = [:]
         let hasOtherVoters = server.core.ensemble?.verifier.voters.count ?? 1 > 1
         server.inherited = hasOtherVoters ? Set(server.core.tree.sessions.keys) : []
+        // A held connection is the only one of its session.
+        server.inherited.subtract(server.core.connectionViews.map(\.session))
         server.expired = []
         statistics[.epochs] += 1
         let before = checker.losses.count

@@ -41,9 +41,14 @@ struct TreeModel {
     private var made: Set<SessionID> = []
     /// The number of nodes that committed transactions have created and not deleted.
     private(set) var count = 0
+    private let reusesXids: Bool
+    /// Whether the clients are `SimulatedClient`s.
+    let hasNumberedWrites: Bool
 
-    init(knowsLocalSessions: Bool) {
-        self.knowsLocalSessions = knowsLocalSessions
+    init(_ knobs: Knobs) {
+        knowsLocalSessions = knobs.localSessions
+        reusesXids = knobs.reusesXids
+        hasNumberedWrites = !knobs.hasExternalClients
     }
 
     func isLive(_ session: SessionID) -> Bool { sessions[session] != nil }
@@ -112,7 +117,7 @@ struct TreeModel {
             close(header.session, header.zxid)
             return nil
         }
-        if header.cxid <= last {
+        if header.cxid <= last, !reusesXids {
             return (
                 .writtenOnce,
                 "\(header.zxid) is request \(header.cxid) of session \(header.session), of which"

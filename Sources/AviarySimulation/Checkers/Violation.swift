@@ -43,6 +43,8 @@ package struct Violation: Hashable, Sendable {
         // Clients.
         case writesLinearizable = "WritesLinearizable"
         case writtenOnce = "WrittenOnce"
+        /// A write takes effect before its client has a new connection, or never.
+        case settledOnReconnect = "SettledOnReconnect"
         case sessionOrder = "SessionOrder"
         case zxidsRise = "ZxidsRise"
         case readsHistory = "ReadsHistory"
@@ -60,6 +62,8 @@ package struct Violation: Hashable, Sendable {
         case majorityMakesProgress = "MajorityMakesProgress"
         /// Voters that must have every acknowledged write elect a leader without an operator.
         case safeQuorumServes = "SafeQuorumServes"
+        /// A short fault disconnects no client of a member that keeps running.
+        case hiccupsDisconnectNobody = "HiccupsDisconnectNobody"
         case lagIsBounded = "LagIsBounded"
         case disconnectedBeforeExpiry = "DisconnectedBeforeExpiry"
 

@@ -18,6 +18,13 @@ extension Simulator {
             if now - client.lastHeard > client.timeout { client.drop(self) }
         case .established:
             let isSilent = now - client.lastHeard > client.timeout * 2 / 3
+            if knobs.hasImpatientClients, now < faultsEnd, let oldest = client.pending.first,
+                now - oldest.invokedAt > 2 * knobs.tick,
+                client.random.below(8) == 0
+            {
+                client.wire?[.initiator].isGone = true
+                return client.drop(self)
+            }
             // A read-only client occasionally looks for a read-write server.
             if isSilent || client.isTiredOfReading { return client.drop(self) }
             if isIdle(client) {
@@ -102,6 +109,13 @@ extension SimulatedClient: WireClient {
 
     func disconnected(_ simulator: Simulator) {
         simulator.note("\(name) is disconnected")
+        if knobs.hasOnlyHiccups, phase == .established, let end = wire?[.acceptor],
+            simulator.live(end.node, end.life) != nil
+        {
+            simulator.fail(
+                .hiccupsDisconnectNobody,
+                "\(name) loses its connection to \(Knobs.id(of: end.node))")
+        }
         if phase == .closing || isReadOnly { forget() }
         (isReadOnly, hasExtensions) = (false, false)
         wire = nil
@@ -202,7 +216,10 @@ extension SimulatedClient: WireClient {
         }
         session = response.session
         phase = .established
-        if isNew { lastXid = 0 }
+        if isNew || knobs.reusesXids { lastXid = 0 }
+        if !isNew, !asksForLocal, !isReadOnly {
+            simulator.checker.history.settle(upTo: written, of: session)
+        }
         if knobs.keeperExtensions { ask(.featureFlags, simulator) }
         if isNew {
             ask(.create(TreeModel.sequenceParent, data: [], .persistent), simulator)

@@ -39,7 +39,7 @@ final class SimulatedClient {
     var lastHeard: Int64 = 0
     var lastSent: Int64 = 0
     var connectedAt: Int64 = 0
-    private var written = 0
+    private(set) var written = 0
     /// The ephemerals created in this session, if `ephemeralsPerSession` is set.
     private var ephemeralsMade = 0
     /// Whether a write was sent and acknowledged after the faults ended.

@@ -49,6 +49,8 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     case resumesSilently = "resumes-silently"
     case purgesNeededLog = "purges-needed-log"
     case forgetsLeaderList = "forgets-leader-list"
+    case forgetsMoves = "forgets-moves"
+    case skipsSettling = "skips-settling"
 
     /// The rules of the protocol that this bug turns off.
     var safeguards: Set<Safeguard> {
@@ -111,6 +113,8 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .appliesBacklogAtOnce: "a learner applies a backlog of commits in one step"
         case .resumesSilently: "a leader does not ping its followers after a pause"
         case .purgesNeededLog: "a leader purges the log that a joining learner still needs"
+        case .forgetsMoves: "a member resubmits the writes of a session that has moved"
+        case .skipsSettling: "a member resubmits writes that its previous link has delivered"
         case .forgetsLeaderList:
             "a member assumes that its last leader had the voters that its file has now"
         }

@@ -6,6 +6,7 @@ import Zab
 extension Simulator {
     func injectRandomFault() {
         guard now < faultsEnd else { return heal() }
+        if knobs.hasOnlyHiccups { return injectHiccup() }
         schedule(
             .injectFault, in: min(knobs.tick / 2 + upTo(Int64(knobs.faultGap)), faultsEnd - now))
         if knobs.hasOnlyLoad { return addLoad() }
@@ -34,6 +35,20 @@ extension Simulator {
         case 11: cutClient()
         case 12: moveWallClock()
         default: if oneIn(4) { failPower() } else if let leader { pause(leader, until: faultEnd) }
+        }
+    }
+
+    /// One short fault, after which the ensemble has time to recover completely.
+    private func injectHiccup() {
+        schedule(.injectFault, in: min(8_000_000 + upTo(1_000_000), faultsEnd - now))
+        guard isServing, let leader, now + 4_000_000 < faultsEnd else { return }
+        let victim = oneIn(4) ? random.below(members.count) : leader
+        switch random.below(5) {
+        case 0: carryOut(.stop(.member(victim), for: 3_000_000))
+        case 1: pause(victim, until: now + 3_000_000)
+        case 2: carryOut(.isolate(.member(victim), for: 1_000_000))
+        case 3: transferLeadership(from: leader)
+        default: breakLinks()
         }
     }
 
@@ -286,6 +301,7 @@ extension Simulator {
             guard let server = member.server else { return "\(member.id) is down" }
             return "\(member.id) is \(server.core.role) at"
                 + " \(server.core.tree.lastProcessedZxid)"
+                + (server.core.waiting.map { " and waits for \($0)" } ?? "")
         }.joined(separator: ", ")
     }
 

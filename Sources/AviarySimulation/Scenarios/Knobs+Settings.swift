@@ -9,7 +9,8 @@ extension Knobs {
         settings.server = server
         settings.tickTimeMilliseconds = tickMilliseconds
         settings.minimumSessionTimeoutMilliseconds = Int32(clamping: 2 * tickMilliseconds)
-        settings.maximumSessionTimeoutMilliseconds = Int32(clamping: 20 * tickMilliseconds)
+        settings.maximumSessionTimeoutMilliseconds = Int32(
+            clamping: Int64(max(20, sessionTicks)) * tickMilliseconds)
         settings.maximumFrameLength = maximumFrameLength
         settings.maximumTransactionBytes = maximumTransactionBytes
         settings.snapCount = snapCount
@@ -54,6 +55,8 @@ extension Knobs {
         settings.historyLimit = historyLimit
         (settings.batchByteLimit, settings.historyByteLimit) = (batchBytes, 4 * batchBytes)
         settings.heldByteLimit = batchBytes / 2
+        settings.holdsConnections = holdsConnections
+        settings.observerLagLimit = 2 * syncLimit * tickMilliseconds
         settings.readsLog = readsLog
         settings.prefersSnapshots = prefersSnapshots
         settings.endOfEpoch = endOfEpoch
@@ -157,6 +160,8 @@ extension Knobs {
             ("reordersSectors", reordersSectors), ("addsVoterByHand", addsVoterByHand),
             ("removesVoterByHand", removesVoterByHand),
             ("reconfiguresAtRandom", reconfiguresAtRandom), ("hasSlowClients", hasSlowClients),
+            ("holdsConnections", holdsConnections), ("hasOnlyHiccups", hasOnlyHiccups),
+            ("reusesXids", reusesXids), ("hasImpatientClients", hasImpatientClients),
         ]
         let habits = ApacheHabit.allCases.map { ($0.rawValue, self.habits.contains($0)) }
         return counts.map { (name: $0.0, value: String($0.1)) }

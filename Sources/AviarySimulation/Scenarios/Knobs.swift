@@ -98,6 +98,13 @@ package struct Knobs: Sendable {
     var tenantRequestsPerSecond = 0
     /// 0 for no limit.
     var memoryLimitBytes = 0
+    var holdsConnections = true
+    /// Whether the only faults are short ones, one at a time. A disconnect is then a violation.
+    var hasOnlyHiccups = false
+    /// Whether clients number their requests from 1 on each connection, as kazoo does.
+    var reusesXids = false
+    /// Whether clients soon give up a silent server, which does not notice that.
+    var hasImpatientClients = false
     /// When the clients start. Until then the ensemble has no transaction.
     var firstClientAt = 0
     /// Whether observers connect to followers instead of the leader.
@@ -267,6 +274,30 @@ package struct Knobs: Sendable {
         if random.below(4) == 0 {
             memoryLimitBytes = hasOnlyLoad ? 100_000 : 30_000 + random.below(30_000)
         }
+    }
+
+    /// Draws what matters to connections that are held through an election.
+    mutating func drawHolding(_ random: inout SeededRandom) {
+        reusesXids = random.below(3) == 0
+        holdsConnections = random.below(8) > 0
+        if hasOnlyLoad { return }
+        if random.below(12) == 0 { return useOnlyHiccups() }
+        hasImpatientClients = !realTimeouts && random.below(2) == 0
+        // Sessions that outlast most faults, and so are held through them.
+        if random.below(3) == 0, !realTimeouts { (sessionTicks, historyLimit) = (60, 100) }
+    }
+
+    /// Sets up a site with sessions of 30 s, whose log reaches back further than any fault.
+    mutating func useOnlyHiccups() {
+        useRealTimeouts(tick: 2_000_000)
+        (hasOnlyHiccups, holdsConnections, sessionTicks, thinkTime) = (true, true, 15, 200_000)
+        (voters, grouping, habits, hasForeignRequests) = (voters < 5 ? 3 : 5, .majority, [], false)
+        (grows, reconfigures, joinsOnly, addsVoterByHand, removesVoterByHand) = (
+            false, false, false, false, false
+        )
+        (losesDisks, damagesFiles, diskFaults, reordersSectors) = (false, false, false, false)
+        (leaderServes, readOnlyMode, localSessions) = (true, false, localSessions && observers == 0)
+        (readsLog, batchBytes, snapCount, logSizeLimitBytes) = (true, 2 << 20, 100_000, 0)
     }
 
     /// The size of a large value. It exceeds the size of the small requests that `RequestThrottle`

@@ -97,6 +97,8 @@ extension Knobs {
             "reordersSectors": \.reordersSectors, "addsVoterByHand": \.addsVoterByHand,
             "removesVoterByHand": \.removesVoterByHand,
             "reconfiguresAtRandom": \.reconfiguresAtRandom, "hasSlowClients": \.hasSlowClients,
+            "holdsConnections": \.holdsConnections, "hasOnlyHiccups": \.hasOnlyHiccups,
+            "reusesXids": \.reusesXids, "hasImpatientClients": \.hasImpatientClients,
         ]
     }
 
@@ -119,6 +121,7 @@ extension Knobs {
         }
         if name == "realTimeouts", value == 1 { useRealTimeouts(tick: 2_000_000) }
         if name == "hasOnlyLoad", value == 1 { useOnlyLoad() }
+        if name == "hasOnlyHiccups", value == 1 { useOnlyHiccups() }
         if name == "tickMilliseconds" { tick = Int64(value) * 1000 }
         if name == "grouping" { grouping = Grouping.allCases[value] }
         if name == "initLimit" { initLimit = Int64(value) }

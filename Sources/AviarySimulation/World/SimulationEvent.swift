@@ -84,7 +84,7 @@ enum SimulationEvent {
 enum DiskReport {
     case persisted(Zxid)
     case epochsSaved
-    case truncated(after: Zxid, TreeBox)
+    case truncated(after: Zxid, TreeBox?)
     case reloaded(TreeBox)
     case snapshotInstalled
     case snapshotEnded

@@ -34,8 +34,9 @@ extension Simulator {
         step(server) { core, now, effects in
             core.receive(&input, on: id, takesTurn: wire.unsentBytes == 0, at: now, into: &effects)
         }
-        if hasInput, server.core.statistics.packetsReceived > before {
-            noteClientContact(of: wire, at: server)
+        let isTaken = server.core.statistics.packetsReceived > before
+        if hasInput, isTaken || server.core.role == .looking {
+            noteClientContact(of: wire, at: server, renews: isTaken)
         }
         sendOutbox(of: id, wire, server)
     }
@@ -95,11 +96,11 @@ extension Simulator {
     // MARK: Session activity
 
     /// Records session activity when a server receives a request from a client.
-    private func noteClientContact(of wire: Wire, at server: LiveServer) {
+    private func noteClientContact(of wire: Wire, at server: LiveServer, renews: Bool) {
         guard let client = wire.client as? SimulatedClient, client.wire === wire,
             let session = client.establishedSession
         else { return }
-        server.touch(session, at: now)
+        if renews { server.touch(session, at: now) }
         let since = wire.contactPeriod.flatMap { isRecent($0.upperBound) ? $0.lowerBound : nil }
         wire.contactPeriod = (since ?? now)...now
     }
@@ -110,7 +111,7 @@ extension Simulator {
         now - time <= Int64(knobs.sessionTimeoutMilliseconds) * 1000 / 6
     }
 
-    /// Checks that no learner still serves an expiring session whose client has been continuously
+    /// Checks that no other member still serves or holds an expiring session whose client has been continuously
     /// active for a whole timeout.
     private func checkDisconnected(_ session: SessionID, timeout: Int64) {
         // Disconnection before expiry is guaranteed only for session timeouts of 2.6 s or more
@@ -122,7 +123,7 @@ extension Simulator {
             !wire[.acceptor].isGone
         else { return }
         let member = members[wire[.acceptor].node]
-        guard member.pausedUntil == nil, let role = member.role, role != .leading, role != .looking
+        guard member.pausedUntil == nil, let role = member.role, role != .leading
         else { return }
         fail(.disconnectedBeforeExpiry, "\(member.id) still serves \(session), which expires")
     }
@@ -142,6 +143,7 @@ extension Simulator {
             statistics[.revalidations] += 1
             server.lastContact[session] = now
             server.inherited.remove(session)
+        case .reclaim(let sessions, _): server.inherited.subtract(sessions.map(\.session))
         case .request(let request) where request.type == OpCode.createSession.rawValue:
             server.lastContact[request.session] = now
         case .request: statistics[.writesForwarded] += 1

@@ -119,14 +119,16 @@ extension Simulator {
             report(
                 .reloaded(TreeBox(try server.state.recoverTree(from: &server.store))), to: server)
             server.mustStop = false
-        case .truncate(let zxid): try truncate(after: zxid, server)
+        case .truncate(let zxid, let reloads): try truncate(after: zxid, reloads: reloads, server)
         case .installSnapshot(let snapshot): try install(snapshot, server)
         }
     }
 
     // MARK: Truncation and replacement
 
-    private func truncate(after zxid: Zxid, _ server: LiveServer) throws(StorageError) {
+    private func truncate(after zxid: Zxid, reloads: Bool, _ server: LiveServer)
+        throws(StorageError)
+    {
         let member = members[server.member]
         note("\(member.id) truncates after \(zxid)")
         statistics[.truncations] += 1
@@ -136,10 +138,10 @@ extension Simulator {
             ? FileCopies(member.disk, "snapshot.") { $0 > zxid } : nil
         do throws(StorageError) {
             try server.log.truncate(after: zxid, in: &server.store)
-            let tree = try server.state.recoverTree(from: &server.store)
+            let tree = reloads ? TreeBox(try server.state.recoverTree(from: &server.store)) : nil
             kept?.putBack(member.disk)
             checker.hasTruncated(server.member)
-            report(.truncated(after: zxid, TreeBox(tree)), to: server)
+            report(.truncated(after: zxid, tree), to: server)
         } catch {
             note("\(member.id) cannot truncate: \(error.message)")
             server.mustStop = true
@@ -216,12 +218,14 @@ extension Simulator {
     func deliverDiskReport(_ report: DiskReport, to server: LiveServer) {
         switch report {
         case .truncated(let zxid, let box):
-            guard let tree = box.take() else { return }
-            let parcel = TreeBox(tree)
             step(server) { core, now, effects in
-                guard let tree = parcel.take() else { return }
-                core.truncated(to: tree, after: zxid, at: now, into: &effects)
-                checker.hasReplacedTree(server.member)
+                if let tree = box?.take() {
+                    core.reloaded(tree, for: .truncated(after: zxid), at: now, into: &effects)
+                    checker.hasReplacedTree(server.member)
+                } else {
+                    checker.replicas[server.member].pending.removeAll { $0.zxid > zxid }
+                    core.step(.quorum(.truncated(after: zxid)), at: now, into: &effects)
+                }
             }
         case .reloaded(let box):
             step(server) { core, now, effects in
@@ -282,7 +286,8 @@ extension Simulator {
                 fail(.recovery, "the log of \(members[server.member].id): \(error.message)")
             }
         }
-        let isRefused = oneIn(wire.isStreaming ? 64 : 8) && !knobs.hasOnlyLoad
+        let isRefused =
+            oneIn(wire.isStreaming ? 64 : 8) && !knobs.hasOnlyLoad && !knobs.hasOnlyHiccups
         let answer = DiskReport.logRead(isRefused ? nil : proposals, wire.leaderLink)
         guard sabotage == .waitsForSnapshots, !server.snapshots.isEmpty else {
             return report(answer, to: server)

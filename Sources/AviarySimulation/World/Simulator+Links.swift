@@ -136,6 +136,11 @@ extension Simulator {
                     "\(Knobs.id(of: wire[.initiator].node)) -> "
                         + "\(members[server.member].id) \(message.words)")
                 noteSessionContacts(message, on: wire, at: server)
+                switch message {
+                case .followerInfo(let info, _), .observerInfo(let info, _):
+                    wire.isStreaming = info?.summary?.holdsClients == true
+                default: break
+                }
             }
             let incoming = messages
             step(server) { core, now, effects in
@@ -197,6 +202,10 @@ extension Simulator {
     private func send(_ message: LearnerMessage, on wire: Wire, of server: LiveServer) {
         checkRoundTrip(of: message)
         var bytes = ByteBuffer()
+        if sabotage == .skipsSettling, case .request(let sync) = message, sync.session == .none {
+            LeaderMessage.sync.write(to: &bytes)
+            return send(bytes, from: .acceptor, on: wire)
+        }
         for message in acknowledging(message, on: wire) { message.write(to: &bytes) }
         addForeign(message, to: &bytes)
         enqueue(bytes, from: .initiator, on: wire)

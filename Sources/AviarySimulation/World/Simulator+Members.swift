@@ -172,7 +172,12 @@ extension Simulator {
     ) {
         let member = members[server.member]
         let (before, wasRecovering) = (server.core.role, server.core.dataCondition.isRecovering)
+        let (held, resubmitted) = (
+            server.core.statistics.connectionsHeld, server.core.statistics.requestsResubmitted
+        )
         body(&server.core, member.now(at: now), &server.effects)
+        statistics[.connectionsHeld] += server.core.statistics.connectionsHeld - held
+        statistics[.requestsResubmitted] += server.core.statistics.requestsResubmitted - resubmitted
         // A member that has served may start recovering only to switch to a different history.
         if !wasRecovering, server.core.dataCondition.isRecovering {
             if !mayHaveTwoHistories, !checker.replicas[server.member].isRecovering {

@@ -14,7 +14,7 @@ extension SnapshotStore where Files: ~Copyable {
     mutating func replaceAll(after zxid: Zxid, _ number: Int) throws(StorageError) {
         var start: Zxid?
         var later: [SnapshotFile] = []
-        for snapshot in SnapshotFile.sorted(try files.list()) {
+        for snapshot in SnapshotFile.sorted(try files.list()).reversed() where start == nil {
             if snapshot.zxid > zxid {
                 later.append(snapshot)
             } else if let reach = try reach(of: snapshot) {
@@ -27,7 +27,7 @@ extension SnapshotStore where Files: ~Copyable {
                 "\(files.directory) cannot be truncated to \(zxid), where the leader's history and "
                     + "this one diverge; \(StorageError.remedy(joiningWithout: files.directory))")
         }
-        for snapshot in later.reversed() {
+        for snapshot in later {
             try ReplacedFiles.replace(snapshot.name, number, in: &files)
         }
         try files.syncDirectory()

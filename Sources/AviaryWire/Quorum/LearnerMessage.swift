@@ -32,6 +32,9 @@ package enum LearnerMessage: Hashable, Sendable {
     /// the learner itself lacks support; only an observer master sends one, on behalf of an
     /// observer.
     case extensions(of: ServerID, supporters: [ServerID])
+    /// The learner has kept these sessions' connections since its previous link, and has seen none of
+    /// them move up to this zxid.
+    case reclaim([SessionTouch], applied: Zxid)
     /// A packet type that a leader does not handle.
     case unknown(type: Int32)
 
@@ -63,6 +66,7 @@ package enum LearnerMessage: Hashable, Sendable {
             let epoch = try packet.payload { reader throws(WireError) in try reader.readInt() }
             self = .ackEpoch(lastZxid: packet.zxid, currentEpoch: epoch)
         case .ping: self = .ping(packet.zxid, touched: try Self.touches(packet.data))
+        case .reclaim: self = .reclaim(try Self.touches(packet.data), applied: packet.zxid)
         case .revalidate:
             let touch = try packet.payload { reader throws(WireError) in
                 try SessionTouch(from: &reader)
@@ -114,7 +118,8 @@ package enum LearnerMessage: Hashable, Sendable {
             QuorumPacket(.observerInfo, accepted, data: info.map(Self.data))
         case .ackEpoch(let lastZxid, let epoch):
             QuorumPacket(.ackEpoch, lastZxid, data: ByteBuffer(integer: epoch))
-        case .ping(let zxid, let touched): Self.ping(zxid, touched)
+        case .ping(let zxid, let touched): Self.packet(.ping, zxid, touched)
+        case .reclaim(let sessions, let zxid): Self.packet(.reclaim, zxid, sessions)
         case .revalidate(let session, let timeout):
             QuorumPacket(
                 .revalidate, .none,
@@ -144,11 +149,13 @@ package enum LearnerMessage: Hashable, Sendable {
         return data
     }
 
-    private static func ping(_ zxid: Zxid, _ touched: [SessionTouch]) -> QuorumPacket {
+    private static func packet(_ kind: QuorumPacket.Kind, _ zxid: Zxid, _ touched: [SessionTouch])
+        -> QuorumPacket
+    {
         var data = ByteBuffer()
         data.reserveCapacity(touched.count * SessionTouch.byteCount)
         for touch in touched { touch.write(to: &data) }
-        return QuorumPacket(.ping, zxid, data: data)
+        return QuorumPacket(kind, zxid, data: data)
     }
 
     private static func packet(_ request: ForwardedRequest) -> QuorumPacket {

@@ -39,6 +39,17 @@ package struct LogSummary: Hashable, Sendable {
         }
     }
 
+    package struct Echo: Hashable, Sendable {
+        package let time: Int64
+        /// The process whose clock the time is from.
+        package let incarnation: UInt64
+
+        package init(time: Int64, incarnation: UInt64) {
+            self.time = time
+            self.incarnation = incarnation
+        }
+    }
+
     package var lineage: Lineage
     /// The end of the log.
     package var last: Zxid
@@ -61,6 +72,14 @@ package struct LogSummary: Hashable, Sendable {
     /// In a vote for a candidate that is only proposed as a voter: the text of the proposed
     /// configuration, which the receiver may lack. Sent only with a `status`.
     package var proposedConfiguration: ByteString?
+    /// As a leader, the sender logs each move of a session, and understands `reclaim`. Sent only with
+    /// a `status`.
+    package var logsMoves = false
+    /// In a learner's introduction: it holds client connections, which a snapshot would close.
+    package var holdsClients = false
+    /// In a vote for a lagging learner: its last `LearnerMessage.echo`, which this way overtakes the
+    /// backlog of its link. Sent only with a `status`.
+    package var echo: Echo?
 
     package init(lineage: Lineage = Lineage(), last: Zxid, committed: Zxid) {
         self.lineage = lineage
@@ -107,6 +126,12 @@ extension LogSummary {
         leaderVoters = try Self.readServers(&reader)
         lostVoters = try Self.readServers(&reader)
         if reader.remaining >= 4 { proposedConfiguration = try reader.readString() }
+        guard reader.remaining >= 3 else { return }
+        (logsMoves, holdsClients) = (try reader.readBool(), try reader.readBool())
+        if try reader.readBool() {
+            echo = Echo(
+                time: try reader.readLong(), incarnation: UInt64(bitPattern: try reader.readLong()))
+        }
     }
 
     private static func readServers(_ reader: inout JuteReader) throws(WireError) -> [ServerID] {
@@ -133,6 +158,11 @@ extension LogSummary {
             buffer.writeInteger(Int32(servers.count))
             for server in servers { buffer.writeInteger(server.rawValue) }
         }
-        if let proposedConfiguration { buffer.writeJute(proposedConfiguration) }
+        guard proposedConfiguration != nil || logsMoves || echo != nil else { return }
+        buffer.writeJute(proposedConfiguration?.bytes)
+        buffer.writeBool(logsMoves)
+        buffer.writeBool(holdsClients)
+        buffer.writeBool(echo != nil)
+        if let echo { buffer.writeMultipleIntegers(echo.time, echo.incarnation) }
     }
 }

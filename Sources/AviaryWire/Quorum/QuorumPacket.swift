@@ -50,6 +50,7 @@ package struct QuorumPacket: Hashable, Sendable {
         case audited = 0x4156_0004
         case treeLimit = 0x4156_0010
         case extensions = 0x4156_0011
+        case reclaim = 0x4156_0012
     }
 
     package var kind: Kind? { Kind(rawValue: type) }

@@ -41,8 +41,11 @@ struct DurableState: Sendable {
     private var isDiskLagging = false
     private let leaderTimeout: Int64
     private let incarnation: UInt64
+    private let logsMoves: Bool
     /// False in a standalone server, which has no learners.
     var keepsHistory = true
+    /// When the last held client connection is closed.
+    var holdsClientsUntil = Instant(milliseconds: 0)
     private var saving: Epochs?
     /// Whether the log is being truncated, replaced by a snapshot, or replayed.
     private(set) var isReplacing = false
@@ -63,6 +66,7 @@ struct DurableState: Sendable {
         lostVoters = recovered.lostVoters
         leaderTimeout = settings.silenceLimit
         incarnation = settings.incarnation
+        logsMoves = settings.holdsConnections
         historyID = recovered.history
         appended = recovered.lastZxid
         persisted = recovered.lastZxid
@@ -125,7 +129,7 @@ struct DurableState: Sendable {
                 summary.committed = max(committed, Zxid(epoch: Self.epoch(of: appended)))
             }
         }
-        summary.leaderTimeout = leaderTimeout
+        (summary.leaderTimeout, summary.logsMoves) = (leaderTimeout, logsMoves)
         (summary.leaderVoters, summary.lostVoters) = (leaderVoters, lostVoters)
         summary.status = .init(condition.standing, isNew: isNew, incarnation: incarnation)
         return summary

@@ -25,6 +25,9 @@ package enum SyncPlan: Hashable, Sendable {
         package var log: [Proposal]?
         package var readsLog = false
         package var prefersSnapshots = true
+        /// See `LogSummary.holdsClients`. Such a learner is an Aviary server: it can truncate across
+        /// epochs, drops later snapshots, and asks for a snapshot if its log is too short.
+        package var learnerHoldsClients = false
 
         package init(last: Zxid, history: ProposalHistory) {
             self.last = last
@@ -73,7 +76,8 @@ package enum SyncPlan: Hashable, Sendable {
         let rest = Array(list[start...])
         let newest = list.last?.zxid ?? base
         if previous == learner || learner.beginsEpoch { return .diff(newest, rest) }
-        // Never truncate across epochs: the learner's history in an old epoch may diverge earlier
+        if leader.learnerHoldsClients { return .truncate(after: previous, rest) }
+        // Do not truncate across epochs: the learner's history in an old epoch may diverge earlier
         // than its last zxid suggests (ZOOKEEPER-1154).
         guard let first = rest.first, first.zxid.epoch == learner.epoch else { return .snapshot }
         return truncation(of: learner, after: previous, then: rest, leader)
@@ -86,7 +90,9 @@ package enum SyncPlan: Hashable, Sendable {
     private static func truncation(
         of learner: Zxid, after zxid: Zxid, then rest: [Proposal], _ leader: Leader
     ) -> SyncPlan {
-        if leader.prefersSnapshots && leader.last > learner { return .snapshot }
+        if leader.prefersSnapshots, !leader.learnerHoldsClients, leader.last > learner {
+            return .snapshot
+        }
         return .truncate(after: zxid, rest)
     }
 }

@@ -75,7 +75,7 @@ extension Leader {
             // ACKs that arrive after a quorum was reached refer to proposals that are already
             // committed.
             if zxid > lastCommitted { commit(&durable, into: &effects) }
-        case .echo(let time): send(.echo(time), to: index, into: &effects)
+        case .echo(let time): echo(time, to: index, into: &effects)
         case .digestMismatch: handlers[index].mismatchSince = now
         case .ping(let zxid, _):
             if let round = zxid.round {
@@ -85,7 +85,7 @@ extension Leader {
                 handlers[index].received = zxid
             }
             fallthrough
-        case .request, .revalidate, .audited, .treeLimit, .extensions:
+        case .request, .revalidate, .audited, .treeLimit, .extensions, .reclaim:
             effects.append(
                 .receivedFromLearner(message, handlers[index].server, handlers[index].link))
         case .followerInfo, .observerInfo, .ackEpoch: refuse(message, from: index, into: &effects)

@@ -11,7 +11,7 @@ extension Leader {
         }
         guard let nextPing, nextPing <= now else { return }
         self.nextPing = now.adding(milliseconds: settings.pingInterval)
-        timeline.record(durable.appended, at: now, horizon: settings.syncTime)
+        timeline.record(durable.appended, at: now, horizon: settings.lagLimit(isObserver: true))
         guard durable.checkDisk(against: timeline, settings, at: now),
             !isHoldingUpQuorum(durable, at: now)
         else { return stepDown(.diskStalled) }
@@ -23,6 +23,7 @@ extension Leader {
             sendCommitsToJoiners(into: &effects)
             dropUnheardIfStalled(at: now, into: &effects)
             repeatConfirmation(durable, into: &effects)
+            if settings.holdsConnections { probeQuorum(at: now, into: &effects) }
             resolveMismatches(&durable, at: now, into: &effects)
         }
         ping(lastProposed, into: &effects)

@@ -7,6 +7,11 @@ struct ConfirmationRounds: Sendable {
     var confirmed: Int64 = 0
     var started: Int64 = 0
     var isNextWanted = false
+    /// The round that the last heartbeat asked for, and when.
+    var probe: (round: Int64, at: Instant)?
+    /// A time at which no other leader existed. The arrival of a message proves no such thing, since
+    /// it may have waited in a socket while this process was paused.
+    var confirmedAt = Instant(milliseconds: 0)
 
     var isInFlight: Bool { started > confirmed }
 }
@@ -44,6 +49,13 @@ extension Leader {
         askFollowers(into: &effects)
     }
 
+    /// Keeps `confirmedAt` recent. Call at each heartbeat.
+    mutating func probeQuorum(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
+        guard rounds.probe == nil else { return }
+        rounds.probe = (rounds.started + 1, now)
+        requestConfirmation(into: &effects)
+    }
+
     /// Repeats the round in flight, since followers may have connected or the membership may have
     /// changed since it began.
     mutating func repeatConfirmation(
@@ -65,6 +77,9 @@ extension Leader {
             durable.membership.verifier.isQuorum(servers { $0.confirmedRound == rounds.started })
         else { return }
         rounds.confirmed = rounds.started
+        if let probe = rounds.probe, probe.round <= rounds.confirmed {
+            (rounds.confirmedAt, rounds.probe) = (probe.at, nil)
+        }
         answerSyncs(upTo: lastCommitted, into: &effects)
         // Releases the syncs of this server's own clients.
         effects.append(.commit(upTo: lastCommitted))

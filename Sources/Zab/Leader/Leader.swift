@@ -113,6 +113,7 @@ struct Leader: LearnerMaster, Sendable {
     ) {
         self.settings = settings
         peers = election.peers
+        rounds.confirmedAt = now
         epochByClock = settings.epochByClock(at: now, after: durable.acceptedEpoch)
         stage = .gathering
         epoch = max(durable.acceptedEpoch, accepted) + 1

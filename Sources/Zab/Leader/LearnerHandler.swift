@@ -70,6 +70,8 @@ struct LearnerHandler: Sendable {
     /// The last zxid that the learner has received, according to its ping replies. Nil until the
     /// first reply.
     var received: Zxid?
+    /// The last echo that was returned over the link, until `takeDelayedEchoes` looks at it.
+    var echo: Int64?
     /// The last round in which the learner confirmed that it follows.
     var confirmedRound: Int64 = 0
     /// When the learner reported a digest mismatch.

@@ -46,7 +46,7 @@ extension LearnerMaster {
         into effects: inout [QuorumPeer.Effect]
     ) -> [Proposal]? {
         let link = handlers[index].link
-        let plan = plan(for: handlers[index].lastZxid, last, history, log)
+        let plan = plan(for: handlers[index], last, history, log)
         guard mayBegin(plan, with: index) else {
             disconnect(index, .tooMany, into: &effects)
             return nil
@@ -104,10 +104,12 @@ extension LearnerMaster {
     }
 
     private func plan(
-        for learner: Zxid, _ last: Zxid, _ history: ProposalHistory, _ log: [Proposal]?
+        for handler: LearnerHandler, _ last: Zxid, _ history: ProposalHistory, _ log: [Proposal]?
     ) -> SyncPlan {
         var side = SyncPlan.Leader(last: last, history: history)
+        let learner = handler.lastZxid
         side.log = log
+        side.learnerHoldsClients = handler.summary?.holdsClients == true
         side.readsLog = settings.readsLog
         side.prefersSnapshots = settings.prefersSnapshots
         // A snapshot older than the learner's log would not replace that log; see `SyncPlan`.

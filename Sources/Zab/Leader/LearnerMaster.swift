@@ -65,6 +65,25 @@ extension LearnerMaster {
         }
     }
 
+    mutating func echo(_ time: Int64, to index: Int, into effects: inout [QuorumPeer.Effect]) {
+        handlers[index].echo = time
+        send(.echo(time), to: index, into: &effects)
+    }
+
+    /// The echoes that are stuck behind a backlog, and so are sent again over the election port.
+    mutating func takeDelayedEchoes(at now: Instant) -> [(ServerID, LogSummary.Echo)] {
+        let due = timeline.position(2 * settings.pingInterval, before: now)
+        return handlers.indices.compactMap { index in
+            guard let received = handlers[index].received, received < due,
+                let time = handlers[index].echo.take(),
+                let status = handlers[index].summary?.status
+            else { return nil }
+            return (
+                handlers[index].server, LogSummary.Echo(time: time, incarnation: status.incarnation)
+            )
+        }
+    }
+
     func index(of link: LinkID) -> Int? {
         handlers.firstIndex { $0.link == link }
     }
@@ -128,10 +147,9 @@ extension LearnerMaster {
         at now: Instant, into effects: inout [QuorumPeer.Effect]
     ) {
         let owedSince = now.adding(milliseconds: -settings.syncTime)
-        let due =
-            !settings.applies(.lagLimit)
-            ? .none : timeline.position(settings.syncTime, before: now)
         for index in handlers.indices.reversed() {
+            let limit = settings.lagLimit(isObserver: handlers[index].isObserver)
+            let due = settings.applies(.lagLimit) ? timeline.position(limit, before: now) : .none
             if let owed = handlers[index].owed, owed.since <= owedSince || owed.zxid <= due {
                 disconnect(index, .slow(owed.zxid), into: &effects)
             } else if let received = handlers[index].received, received < due {

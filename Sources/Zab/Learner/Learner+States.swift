@@ -45,9 +45,12 @@ extension Learner {
     struct Service: Sendable {
         /// Sync responses that wait until the commits before them are applied.
         var late: Deque<(after: Zxid, message: LeaderMessage)> = []
-        /// The send time of the last echo that the leader returned. The leader has received
-        /// everything that this learner sent before that time.
+        /// The send time of the last echo that the leader returned. Data on the link is
+        /// no older than that.
         var echoedAt: Instant?
+        /// The same, including echoes that came over the election port. The leader has received
+        /// everything that this learner sent before that time.
+        var heardAt: Instant?
         var hasMismatch = false
         /// Nil unless this is a follower that serves observers.
         var observerMaster: ObserverMaster?

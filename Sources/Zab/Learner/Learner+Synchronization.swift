@@ -374,6 +374,7 @@ extension Learner {
         if settings.usesObserverMasters, !isObserver {
             let last = isWhole ? max(durable.applied, Zxid(epoch: epoch)) : durable.applied
             service?.observerMaster = ObserverMaster(settings, epoch: epoch, last: last)
+            service?.observerMaster?.logsMoves = capabilities.logsMoves
             effects.append(.listen)
         }
         // UPTODATE is the reply to the ACK of NEWLEADER, so it counts as an echo of that ACK.

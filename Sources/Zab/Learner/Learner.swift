@@ -164,9 +164,11 @@ struct Learner: Sendable {
     ) {
         guard stage == .connecting, dial?.retryAt == nil else { return }
         stage = .introduced
+        var summary = durable.summary
+        summary.holdsClients = now < durable.holdsClientsUntil
         let info = LearnerInfo(
             server: settings.server,
-            configurationVersion: durable.membership.committed.version, summary: durable.summary)
+            configurationVersion: durable.membership.committed.version, summary: summary)
         let accepted = Zxid(epoch: durable.acceptedEpoch)
         send(
             isObserver
@@ -189,6 +191,11 @@ struct Learner: Sendable {
         _ vote: Notification, from server: ServerID, at now: Instant,
         _ durable: borrowing DurableState
     ) {
+        if let echo = vote.summary?.echo, echo.incarnation == settings.incarnation,
+            vote.leader == leader, service?.echoedAt != nil
+        {
+            wasHeard(Instant(milliseconds: echo.time), at: now)
+        }
         guard vote.state == .looking else { return }
         if let dial, server == leader, stage == .connecting || stage == .introduced {
             // A leader that votes for another server, or has begun a later round, will not answer.
@@ -270,8 +277,16 @@ struct Learner: Sendable {
             self.nextHeartbeat = now.adding(milliseconds: settings.pingInterval)
             if let progress = synchronization?.catchUp.progress {
                 send(.catchingUp(progress: progress), into: &effects)
+                // An established leader already serves this learner. If echoes began only with
+                // UPTODATE, the link's backlog would count twice as lag.
+                let committed = synchronization?.leaderSummary?.committed ?? .zero
+                if stage == .synchronized, committed >= Zxid(epoch: epoch) {
+                    send(.echo(now.milliseconds), into: &effects)
+                }
             } else if settings.applies(.lagReports) {
-                let age = now.milliseconds - (service?.echoedAt ?? now).milliseconds
+                // The leader's pings may be far back in a backlog, so report the sessions unasked.
+                answerPing(max(lastPing.zxid, durable.appended), at: now, into: &effects)
+                let age = now.milliseconds - (service?.heardAt ?? now).milliseconds
                 effects.append(.lagging(milliseconds: age + settings.pingInterval))
             }
         }
@@ -305,12 +320,17 @@ struct Learner: Sendable {
     /// arriving from a backlog long after the leader has stopped, and also over a link that has
     /// failed in the other direction.
     mutating func echoed(_ time: Instant, at now: Instant) {
-        guard let leaderTimeout = capabilities.leaderTimeout, settings.applies(.lagLimit) else {
-            return
-        }
+        guard capabilities.hasHeartbeats, settings.applies(.lagLimit) else { return }
         let sent = max(min(time, now), service?.echoedAt ?? time)
         service?.echoedAt = sent
-        service?.observerMaster?.echoedAt = sent
+        wasHeard(time, at: now)
+    }
+
+    private mutating func wasHeard(_ time: Instant, at now: Instant) {
+        guard let leaderTimeout = capabilities.leaderTimeout else { return }
+        let sent = max(min(time, now), service?.heardAt ?? time)
+        service?.heardAt = sent
+        service?.observerMaster?.heardAt = sent
         nextHeartbeat = max(now, sent.adding(milliseconds: leaderTimeout))
     }
 
@@ -334,7 +354,10 @@ struct Learner: Sendable {
         if let leaderTimeout = capabilities.leaderTimeout {
             limit = max(leaderTimeout, synchronization?.silenceLimit ?? 0)
         }
-        let current = service?.echoedAt?.adding(milliseconds: settings.syncTime) ?? now
-        silenceDeadline = min(now, current).adding(milliseconds: limit)
+        let current =
+            service?.echoedAt?.adding(milliseconds: settings.lagLimit(isObserver: isObserver))
+            ?? now
+        let heard = service?.heardAt?.adding(milliseconds: settings.syncTime) ?? now
+        silenceDeadline = min(now, current, heard).adding(milliseconds: limit)
     }
 }

@@ -7,14 +7,16 @@ import AviaryWire
 struct ObserverMaster: LearnerMaster, Sendable {
     let settings: QuorumSettings
     let epoch: Int64
+    /// Whether the leader does; see `LogSummary.logsMoves`.
+    var logsMoves = false
     var handlers: [LearnerHandler] = []
     private var observers = LearnerAudience(where: \.isForwarded)
     private(set) var timeline = ZxidTimeline()
     /// Whether this follower's own tree has a digest mismatch. If so, a snapshot from this follower
     /// cannot repair an observer's tree.
     var hasMismatch = false
-    /// See `Learner.Service.echoedAt`.
-    var echoedAt: Instant?
+    /// See `Learner.Service.heardAt`.
+    var heardAt: Instant?
     private var nextPing: Instant?
     /// The last applied zxid, or the start of the epoch if it has begun and has no transaction yet.
     private(set) var last: Zxid
@@ -39,7 +41,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
     mutating func deadlinePassed(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
         guard let nextPing, nextPing <= now else { return }
         self.nextPing = now.adding(milliseconds: settings.pingInterval)
-        timeline.record(last, at: now, horizon: settings.syncTime)
+        timeline.record(last, at: now, horizon: settings.lagLimit(isObserver: true))
         dropSilent(at: now, into: &effects)
         ping(last, into: &effects)
     }
@@ -90,11 +92,12 @@ struct ObserverMaster: LearnerMaster, Sendable {
         case (.active, .echo(let time)):
             // Backdate the echo by this follower's own lag. The observer's session updates reach
             // the leader through this follower, so the two delays add up.
-            let lag = now.milliseconds - (echoedAt ?? now).milliseconds
-            send(.echo(time &- lag), to: index, into: &effects)
+            let lag = now.milliseconds - (heardAt ?? now).milliseconds
+            echo(time &- lag, to: index, into: &effects)
         case (.active, .digestMismatch):
             if !hasMismatch { send(.digestMismatch, to: index, into: &effects) }
-        case (.active, .request), (.active, .revalidate), (.active, .ping), (.active, .extensions):
+        case (.active, .request), (.active, .revalidate), (.active, .ping), (.active, .extensions),
+            (.active, .reclaim):
             effects.append(
                 .receivedFromLearner(message, handlers[index].server, handlers[index].link))
         default: refuse(message, from: index, into: &effects)
@@ -117,6 +120,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
         // follower sees no conflict. The leader has every transaction of this epoch that an
         // observer can have, even if this follower does not yet.
         var summary = durable.summary
+        summary.logsMoves = logsMoves
         summary.last = max(summary.last, Zxid(epochZxid.rawValue | Int64(UInt32.max)))
         send(
             .leaderInfo(epochZxid, protocolVersion: LearnerInfo.currentProtocol, summary: summary),

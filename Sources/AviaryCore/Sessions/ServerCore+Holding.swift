@@ -1,0 +1,79 @@
+import AviaryWire
+import NIOCore
+import Zab
+
+/// Finishes the requests of held connections under the next leader.
+extension ServerCore {
+    /// Call when this member serves again.
+    mutating func reclaimHeld() {
+        if holder.all(in: connections).isEmpty { return holder.end() }
+        guard servesClients, peer.hasAllMoves(since: holder.epoch) else { return abandonClients() }
+        holder.isSettled = isLeading
+        if isLeading { return }
+        // Whatever an earlier link has brought the leader is applied before the sync is answered.
+        for message in holder.reclaims(applied: tree.lastProcessedZxid, in: connections) {
+            drive(.forward(message))
+        }
+        forwarded.syncs.append(.holder)
+        drive(.forward(.request(ForwardedRequest(syncing: .none))))
+    }
+
+    /// Finds the held request of a transaction that is about to be applied. A session's transactions
+    /// are in the order of its requests, so any other than the oldest is not this connection's.
+    mutating func claimHeld(_ header: TxnHeader) -> (InFlight.Caller, [Int: OpCode]?)? {
+        while let slot = holder.slot(of: header.session, in: connections) {
+            switch connections[slot].oldestSubmitted(at: now) {
+            case _ where header.type == .createSession:
+                holder.upgrade(header.session, in: &sessions)
+                return nil
+            // A later write in the history proves what the sync was to prove.
+            case let sync? where sync.caller.request == .sync:
+                completeSync(of: sync.syncPath, for: sync.caller)
+            case let write? where write.caller.xid == header.cxid:
+                return (write.caller, write.codes)
+            default: connections.close(slot, .movedOn, &context)
+            }
+        }
+        return nil
+    }
+
+    /// Lets the held connections go on. Like `takeWaitingRequests`, this must not be called while the
+    /// peer's effects are being executed.
+    mutating func resumeHeld() {
+        let hasExtensions = leaderID.map(extensionSupport.supporters.contains) == true
+        // A leader that runs out of zxids steps down, which unsettles the rest.
+        for held in holder.all(in: connections) where holder.isSettled {
+            let slot = held.connection.slot
+            if held.mayResume(connections[slot], as: role, hasExtensions, database.tree) {
+                resume(slot)
+            } else {
+                connections.close(slot, .roleChanged, &context)
+            }
+        }
+        if holder.isSettled { holder.end() }
+    }
+
+    /// Runs a connection's unanswered requests again. None of them can still commit.
+    private mutating func resume(_ slot: UInt32) {
+        var reply = exchange(&connections[slot].flow.outbox, with: ByteBuffer())
+        for (request, frame) in connections.release(slot) where connections[slot].phase != .closing
+        {
+            if !holder.isSettled {
+                connections.close(slot, .roleChanged, &context)
+            } else if let frame {
+                context.statistics.requestsResubmitted += 1
+                var reader = JuteReader(frame.readableBytesSpan)
+                if let header = try? RequestHeader(from: &reader) {
+                    write(header, reader, on: slot, reply: &reply)
+                }
+            } else {
+                connections.wait(request, on: slot)
+            }
+        }
+        // The first of them need not wait if a sync was answered at once.
+        database.answerWaiting(on: slot, reply: &reply, &connections, &context)
+        finishLocalClose(on: slot)
+        connections[slot].flow.outbox = reply
+        connections.listAgain(slot, &context)
+    }
+}

@@ -1,0 +1,17 @@
+/// What a member knew about its clients' sessions when it stopped serving.
+package struct LastService: Hashable, Sendable {
+    package let epoch: Int64
+    let wasLeader: Bool
+    /// On a learner, when it sent the last echo that the leader returned. On a leader, when it
+    /// began the last round that a quorum confirmed.
+    let confirmedAt: Instant
+
+    /// Until when a connection may be held; see "Timeouts" in docs/guarantees.md.
+    ///
+    /// A learner's leader may still be running, and an idle client may have renewed its session a
+    /// third of the timeout earlier. A leader's successor restarts all timeouts. Either way, five
+    /// twelfths of the timeout remain for the client to move.
+    package func holdDeadline(timeoutMilliseconds timeout: Int32) -> Int64 {
+        confirmedAt.milliseconds + Int64(timeout) * (wasLeader ? 7 : 3) / 12
+    }
+}

@@ -1,0 +1,162 @@
+"""What stock clients notice of a change of leader, with TLS and the default timeouts."""
+
+import contextlib
+import signal
+import time
+import unittest
+
+from harness import rawclient
+from harness.cshell import needs_cli
+from harness.deployment import routes, wait
+from harness.marks import needs_apache_39, needs_curator, needs_kazoo, only_in_full
+from harness.secured import DEFAULT_TIMEOUTS, SecuredCase, reconfigure
+from harness.witnesses import KINDS, Witness
+from peers.recipes import PEER
+
+TIME_LIMIT_SECONDS = 3600
+CAMPAIGN = {"kill": 100, "pause": 30, "blackout": 30, "transfer": 30}
+
+
+class FailoverCase(SecuredCase):
+    """Each fault lasts while its block runs, and yields the members whose process ends."""
+
+    def deploy(self, *settings):
+        self.configure(self.hosts, self.hosts, *DEFAULT_TIMEOUTS, "admin.enableServer=false", *settings)
+        return self.start(*self.hosts)
+
+    def others(self, leader):
+        return [host for host in self.hosts if host is not leader]
+
+    @contextlib.contextmanager
+    def kill(self, leader, number=signal.SIGKILL):
+        leader.process.send_signal(number)
+        leader.process.wait()
+        yield [leader]
+        leader.spawn()
+
+    def terminate(self, leader):
+        return self.kill(leader, signal.SIGTERM)
+
+    @contextlib.contextmanager
+    def pause(self, leader):
+        leader.process.send_signal(signal.SIGSTOP)
+        time.sleep(3)
+        leader.process.send_signal(signal.SIGCONT)
+        yield []
+
+    @contextlib.contextmanager
+    def blackout(self, leader):
+        with self.dropping(routes(leader, self.others(leader))):
+            time.sleep(1)
+        yield []
+
+    @contextlib.contextmanager
+    def transfer(self, leader):
+        self.aviary("ensemble", "transfer", "--server", ",".join(host.hosts for host in self.hosts))
+        self.assertNotEqual("leader", leader.mode())
+        yield []
+
+    @contextlib.contextmanager
+    def reconfiguration(self, leader):
+        epoch, follower = leader.epoch(), self.others(leader)[0]
+        self.assertEqual(rawclient.OK, reconfigure(follower, leader.line.replace(":2888:", ":2889:")))
+        wait(lambda: int(follower.field("Zxid") or "0", 16) >> 32 > epoch, "the next epoch")
+        yield []
+
+
+@needs_kazoo
+@needs_curator
+@needs_cli
+@unittest.skipUnless(PEER.exists(), "not built: Scripts/build --product RecipePeer")
+class WitnessCase(FailoverCase):
+    def disturbed_by(self, faults):
+        """Runs the faults, and returns what the clients of surviving members noticed."""
+        self.deploy()[0].client().create("/beacon")
+        self.witnesses = []
+        for host in self.hosts:
+            for kind in KINDS:
+                self.witnesses.append(Witness(kind, host, self.folder / "orders/clients/admin"))
+                self.addCleanup(self.witnesses[-1].stop)
+        self.wait_for_witnesses(0)
+        noticed = []
+        for fault, count in faults.items():
+            survivors = [each for _ in range(count) for each in self.survivors_of(getattr(self, fault))]
+            disturbed = [(fault, path, lines) for path, lines in survivors if lines]
+            print(f"{count} x {fault}: {len(disturbed)} of {len(survivors)} clients disconnected", flush=True)
+            noticed += disturbed
+        self.assertEqual([], [text for witness in self.witnesses for text in witness.wrong])
+        print(f"{sum(witness.created for witness in self.witnesses)} creates, each once and with its event", flush=True)
+        return noticed
+
+    def survivors_of(self, fault):
+        leader, follower, _ = self.serving()
+        locks = wait(lambda: self.locks(follower), "that every witness has its lock")
+        for witness in self.witnesses:
+            witness.disturbances = []
+        with fault(leader) as ended:
+            version = wait(lambda: self.set_beacon(follower), "a write after the fault")
+        self.wait_for_witnesses(version)
+        after = wait(lambda: self.locks(follower), "that every witness has its lock")
+        return [(each.path, each.disturbances + ["lost its lock"] * (locks[each] != after[each]))
+                for each in self.witnesses if each.host not in ended]
+
+    def locks(self, host):
+        """The name of each witness's lock node; None if one has none."""
+        client = host.client()
+        replies = {each: client.call(rawclient.GET_CHILDREN2, rawclient.watch_record(f"{each.path}/lock")).body
+                   for each in self.witnesses}
+        client.close_session()
+        names = {each: body.text() for each, body in replies.items() if body.unpack(">i") == 1}
+        return names if len(names) == len(replies) else None
+
+    @staticmethod
+    def set_beacon(host):
+        with contextlib.suppress(OSError):
+            client = host.client()
+            version = client.call(rawclient.SET_DATA, rawclient.set_record("/beacon", b"")).body.unpack(">32xi")
+            client.close_session()
+            return version
+
+    def wait_for_witnesses(self, version):
+        for each in self.witnesses:
+            wait(lambda each=each: each.beacon >= version, f"that {each.path} sees the beacon")
+        for each, number in [(each, each.created) for each in self.witnesses]:
+            wait(lambda each=each, number=number: each.created > number + 1, f"that {each.path} writes")
+
+
+class StockClients(WitnessCase):
+    def test_no_client_of_a_surviving_member_is_disconnected(self):
+        self.assertEqual([], self.disturbed_by(dict.fromkeys([*CAMPAIGN, "terminate", "reconfiguration"], 1)))
+
+
+@only_in_full
+class Campaign(WitnessCase):
+    def test_aviary_disconnects_nobody(self):
+        self.assertEqual([], self.disturbed_by(CAMPAIGN))
+
+    @needs_apache_39
+    def test_the_witnesses_notice_apaches_elections(self):
+        for host in self.hosts:
+            host.run_apache()
+        noticed = self.disturbed_by(CAMPAIGN)
+        self.assertEqual(2 * len(KINDS) * CAMPAIGN["kill"], sum(fault == "kill" for fault, _, _ in noticed))
+
+
+class Settings(FailoverCase):
+    def test_held_connections_are_counted(self):
+        leader, follower, _ = self.deploy()
+        client = follower.client()
+        with self.kill(leader):
+            self.assertEqual(rawclient.OK, client.create("/after").error)
+        self.assertEqual((1, 0), self.held_and_closed(follower))
+
+    def test_one_key_restores_closing_at_once(self):
+        leader, follower, _ = self.deploy("holdConnections=false")
+        client = follower.client()
+        with self.kill(leader), self.assertRaises(ConnectionError):
+            client.create("/after")
+        self.assertEqual((0, 1), self.held_and_closed(follower))
+
+    def held_and_closed(self, host):
+        self.serving()
+        return tuple(host.monitored(f"election_{kind}_connections_total") for kind in ("held", "closed"))
