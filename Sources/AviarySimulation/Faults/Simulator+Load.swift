@@ -27,9 +27,18 @@ extension Simulator {
         // Do not pause a server whose timeouts are still deferred after an earlier pause. Servers
         // do not extend that grace period, or a CPU-starved server would never act on its timeouts.
         if members.contains(where: { $0.server?.timer.isInGrace == true }) { return }
+        // The pause adds to a slow learner's lag, and beyond `syncLimit` the leader must drop it.
+        if length + applyBacklog > knobs.syncLimit * knobs.tick * 2 / 3 { return }
         // A step that is still running would make its member resume later than the others.
         let start = members.map(\.busyUntil).reduce(now, max)
         for member in members { pause(member.index, until: start + length + upTo(50_000)) }
+    }
+
+    /// How long the slowest learner needs to apply what has been committed.
+    private var applyBacklog: Int64 {
+        let applied = checker.replicas.map { checker.ledger[$0.tree].count }.min() ?? 0
+        let bytes = (checker.history.entries.count - applied) * Knobs.largeValueBytes
+        return Int64(bytes * knobs.learnerMicrosecondsPerByte)
     }
 
     /// Keeps a member busy for the simulated processing time of its last step's transactions.

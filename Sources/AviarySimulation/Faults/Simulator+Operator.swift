@@ -99,11 +99,11 @@ extension Simulator {
     /// Whether `kept` reports a conflict, and a member has brought or adopted the member list of
     /// another ensemble. The runbook then also deletes its `former-members`.
     private func hasForeignList(_ index: Int, beside kept: Int) -> Bool {
-        switch members[kept].server?.core.waiting {
+        guard let list = members[kept].membership?.committed else { return false }
+        return switch members[kept].server?.core.waiting {
         case .conflict, .foreignLists:
             (members[index].hasOtherHistory || checker.replicas[index].log == .start)
-                && members[index].membership?.committed.voters
-                    != members[kept].membership?.committed.voters
+                && members[index].membership?.committed.hasSameVotes(as: list) != true
         default: false
         }
     }
