@@ -194,7 +194,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
 
     /// Asks the next leaders not to send a snapshot before this time, in monotonic milliseconds.
     package mutating func holdClients(until time: Int64) {
-        durable.holdsClientsUntil = Instant(milliseconds: time)
+        durable.holdsClientsUntil = max(durable.holdsClientsUntil, Instant(milliseconds: time))
     }
 
     package var lastApplied: Zxid { durable.applied }
@@ -464,6 +464,10 @@ package struct QuorumPeer: ~Copyable, Sendable {
             let contact = phase.leader?.rounds.confirmedAt ?? phase.learner?.service?.heardAt
             lastService = (logsMoves ? contact : nil).map {
                 LastService(epoch: phase.epoch, wasLeader: role == .leading, confirmedAt: $0)
+            }
+            // Observers that hold clients may need this member's log.
+            if lastService != nil, settings.usesObserverMasters, membership.isVoter {
+                holdClients(until: now.milliseconds + settings.initTime)
             }
             role = .looking
             effects.append(.changed(.looking))

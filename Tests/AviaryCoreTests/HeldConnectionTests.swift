@@ -66,6 +66,12 @@ struct HeldConnectionTests {
         #expect(client.replies().isEmpty && client.isClosed && follower.forwardedWrites().isEmpty)
     }
 
+    @Test func `a failed write with the cxid of a move is answered`() {
+        client.send(client.frame(.create, xid: TxnHeader.moveCxid) { $0.writeCreate("/a") })
+        follower.commit(.error(-110), .error, cxid: TxnHeader.moveCxid)
+        #expect(client.replies().map(\.error) == [-110] && !client.isClosed)
+    }
+
     @Test func `a session that has expired is disconnected`() {
         follower.loseLeader()
         follower.join()

@@ -192,5 +192,8 @@ struct LogSummaryTests {
         #expect(lineage.epochs.count == Lineage.maximumCount)
         #expect(!summary.holds(zxid(5, 1), nonce: 0))
         #expect(summary.holds(zxid(3_000_007, 1), nonce: 0))
+        var shortened = summary
+        shortened.lineage.removeAll(from: 3_000_080)
+        #expect(shortened.holds(zxid(3_000_007, 1), nonce: 0))
     }
 }

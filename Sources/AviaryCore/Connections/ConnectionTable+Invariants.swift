@@ -13,7 +13,11 @@ extension ConnectionTable {
             var own = 0
             for waiting in connection.flow.waiting {
                 own += waiting.cost
-                if case .inFlight = waiting { inFlightCount += 1 } else { parked += 1 }
+                if case .inFlight = waiting {
+                    inFlightCount += connection.flow.isHeld ? 0 : 1
+                } else {
+                    parked += 1
+                }
             }
             precondition(
                 own == connection.flow.waitingCost, "what a connection waits for is counted")

@@ -38,7 +38,7 @@ extension ServerCore {
         var record = CommittedRecord(reader, requestedCodes)
         var caller = asked
         if !holder.isEmpty, let held = claimHeld(header) { (caller, record.requestedCodes) = held }
-        if header.isMove, !isLeading {
+        if header.isMove(body: reader), !isLeading {
             sessions.applyMove(
                 of: header.session, resumedBy: forwarded.owners[header.session], &connections,
                 &context)

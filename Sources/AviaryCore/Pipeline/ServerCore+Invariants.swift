@@ -7,7 +7,7 @@ extension ServerCore {
     /// O(nodes and connections).
     package func checkInvariants() {
         tree.checkInvariants()
-        connections.checkInvariants(proposalCount: pipeline.count)
+        connections.checkInvariants(proposalCount: pipeline.count + forwarded.count)
         let ordered =
             context.effects.disk.count + context.effects.peers.count + context.effects.clients.count
         precondition(ordered + context.effects.notices.count == 0, "the driver has all effects")

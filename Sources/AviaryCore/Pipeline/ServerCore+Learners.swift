@@ -80,8 +80,9 @@ extension ServerCore {
             return
         }
         if let error = sessions.refusal(of: request.session, over: link, &context) {
-            proposeError(error, code, for: origin)
-            return
+            // The learner has submitted it again, and would take the error for that copy's result.
+            if error == .sessionMoved, sessions[request.session]?.formerLink == link { return }
+            return proposeError(error, code, for: origin)
         }
         if code == .closeSession {
             proposeClose(of: request.session, xid: request.cxid, for: nil)

@@ -170,5 +170,11 @@ extension TxnHeader {
     /// The cxid of the error transaction that records a session's move to another connection.
     package static let moveCxid = Int32.min
 
-    package var isMove: Bool { cxid == Self.moveCxid && type == .error }
+    /// A client may use that cxid too, so the error code decides.
+    @inline(__always)
+    func isMove(body: JuteReader) -> Bool {
+        guard cxid == Self.moveCxid, type == .error else { return false }
+        var reader = body
+        return (try? reader.readInt()) == ZooKeeperError.sessionMoved.rawValue
+    }
 }

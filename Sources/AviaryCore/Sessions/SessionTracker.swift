@@ -26,6 +26,8 @@ struct SessionTracker: Sendable {
         var owner: Owner?
         /// The zxid of the last move that this leader has logged.
         fileprivate(set) var movedAt = Zxid.zero
+        /// The link that the session's connection used until it was reclaimed.
+        fileprivate(set) var formerLink: LinkID?
         /// Only this server knows the session; see `ServerSettings.localSessions`.
         fileprivate(set) var isLocal = false
         /// Whether the session has been active since the last `takeTouched`.
@@ -123,7 +125,15 @@ struct SessionTracker: Sendable {
         sessions[id]?.isLocal = false
     }
 
-    mutating func noteMove(of id: SessionID, at zxid: Zxid) { sessions[id]?.movedAt = zxid }
+    mutating func noteMove(of id: SessionID, at zxid: Zxid) {
+        sessions[id]?.movedAt = zxid
+        sessions[id]?.formerLink = nil
+    }
+
+    /// Call before the session is attached to its new link.
+    mutating func noteReclaim(of id: SessionID) {
+        if case .learner(let link) = sessions[id]?.owner { sessions[id]?.formerLink = link }
+    }
 
     mutating func markClosing(_ id: SessionID) { sessions[id]?.isClosing = true }
 

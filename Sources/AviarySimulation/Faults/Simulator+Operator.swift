@@ -83,11 +83,10 @@ extension Simulator {
         return true
     }
 
-    /// Restarts the clients of an abandoned history that have seen a later epoch than the kept
+    /// Restarts the clients of an abandoned history that have seen a later zxid than the kept
     /// history has. Servers correctly refuse them.
     func restartClients(aheadOf last: Zxid) {
-        for client in clients where checker.mayHaveForked && client.lastZxidSeen.epoch > last.epoch
-        {
+        for client in clients where checker.mayHaveForked && client.lastZxidSeen > last {
             client.beginAnew(self)
         }
     }

@@ -98,7 +98,8 @@ extension Simulator {
             }
             entry.header.type = .check
             entry.txn = .check(path: .root, version: 1)
-        case .forgetsMoves where entry.header.isMove: entry.header.session = .none
+        case .forgetsMoves where entry.header.cxid == TxnHeader.moveCxid:
+            entry.header.session = .none
         case .listsAllEphemerals:
             guard let end = unreadableEnd(entry) else { return nil }
             entry = end

@@ -21,6 +21,7 @@ struct DurableState: Sendable {
     private(set) var floor: Zxid
     /// The epochs of the log's entries, plus the epoch that this member is about to enter.
     private(set) var lineage: Lineage
+    private var isLineageStored: Bool
     /// The history's id, which is stored with the lineage.
     private(set) var historyID: HistoryID?
     /// All transactions up to this zxid are committed. A counter of 0 means only that the epoch is
@@ -68,6 +69,7 @@ struct DurableState: Sendable {
         incarnation = settings.incarnation
         logsMoves = settings.holdsConnections
         historyID = recovered.history
+        isLineageStored = recovered.summary != nil
         appended = recovered.lastZxid
         persisted = recovered.lastZxid
         applied = recovered.lastZxid
@@ -239,7 +241,7 @@ struct DurableState: Sendable {
     mutating func join(
         _ lineage: Lineage, history: HistoryID?, into effects: inout [QuorumPeer.Effect]
     ) {
-        self.lineage = lineage
+        (self.lineage, isLineageStored) = (lineage, true)
         historyID = history
         notedCommitted = committed
         var stored = LogSummary(lineage: lineage, last: appended, committed: committed)
@@ -249,7 +251,11 @@ struct DurableState: Sendable {
 
     /// Adds an epoch to the lineage, for a leader that sends no lineage of its own.
     mutating func join(_ epoch: Int64, into effects: inout [QuorumPeer.Effect]) {
-        if lineage.epochs.last?.number == epoch { return }
+        if lineage.epochs.last?.number == epoch {
+            // Apache's data comes without a lineage, and the commit point is stored in that file.
+            if !isLineageStored { join(lineage, history: historyID, into: &effects) }
+            return
+        }
         var lineage = lineage
         lineage.enter(epoch, after: appended)
         join(lineage, history: nil, into: &effects)

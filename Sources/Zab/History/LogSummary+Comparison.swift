@@ -161,8 +161,10 @@ extension LogSummary {
             // that leader runs Aviary.
             let maySkip = !hasTransactions || epoch.nonce == 0
             if zxid.beginsEpoch, nonce == 0, index > 0, maySkip { return true }
-            let isForgotten =
-                index == 0 ? epoch.base > .zero : index == 1 && epochs.count == Lineage.maximumCount
+            // A full lineage forgets its second epoch. It is shorter again once its last epoch has
+            // been removed, but the gap still shows in the next epoch's base.
+            let hasGap = epochs.count == Lineage.maximumCount || epoch.base.epoch >= zxid.epoch
+            let isForgotten = index == 0 ? epoch.base > .zero : index == 1 && hasGap
             return isForgotten && (zxid.counter == 0 || zxid <= epoch.base)
         }
         if nonce != 0, epoch.nonce != 0, nonce != epoch.nonce { return false }

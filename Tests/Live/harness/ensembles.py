@@ -36,6 +36,8 @@ COMMANDS = {APACHE: APACHE_COMMAND, APACHE_39: APACHE_39_COMMAND}
 TICK_MILLISECONDS = 500
 # Of sessions that must not end while a busy machine takes its time.
 KEPT_MILLISECONDS = 300_000
+# A member without a leader holds a connection for a quarter of its session timeout.
+BRIEFLY_HELD_MILLISECONDS = 24_000
 SETTINGS = (f'tickTime={TICK_MILLISECONDS}', 'initLimit=60', 'syncLimit=20', 'leaderTimeout=4000',
             'minSessionTimeout=400',
             f'maxSessionTimeout={KEPT_MILLISECONDS}', 'preAllocSize=256', 'extendedTypesEnabled=true',

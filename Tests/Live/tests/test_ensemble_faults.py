@@ -194,8 +194,8 @@ class Faults(unittest.TestCase):
     def test_a_leader_that_was_paused_follows_the_new_one(self):
         ensemble = self.ensemble(settings=('syncLimit=4',))
         old = ensemble.leader()
-        client = old.client()
-        done(client.create('/before', b'', EPHEMERAL))
+        client = old.client(timeout_milliseconds=ensembles.KEPT_MILLISECONDS)
+        before = done(client.create('/before', b'', EPHEMERAL))
         old.pause()
         others = [member for member in ensemble.members if member is not old]
 
@@ -205,11 +205,15 @@ class Faults(unittest.TestCase):
         others[0].write_many('/meanwhile', 20)
         client.send(CREATE, rawclient.create_record('/too-late', b''))
         old.go_on()
-        with self.assertRaises(ConnectionError):
-            self.fail(f'the old leader acknowledged: {client.receive().error}')
+        if harness.is_apache():
+            self.assertRaises(ConnectionError, client.receive)
+        else:
+            # The old leader does not commit the write, but submits it to the new one.
+            self.assertGreater(done(client.receive()).zxid >> 32, before.zxid >> 32)
         self.assert_agreed(ensemble)
         self.assertEqual('follower', old.mode())
-        self.assert_missing(ensemble, '/too-late')
+        if harness.is_apache():
+            self.assert_missing(ensemble, '/too-late')
 
     def test_observers_do_not_count(self):
         ensemble = self.ensemble(4, observers=(4,))

@@ -44,7 +44,7 @@ class Modes(unittest.TestCase):
         ensemble = self.ensemble(settings=SOON)
         follower, *others = ensemble.members
         self.assertEqual('follower', follower.mode())
-        client = follower.client(timeout_milliseconds=ensembles.KEPT_MILLISECONDS)
+        client = follower.client(timeout_milliseconds=ensembles.BRIEFLY_HELD_MILLISECONDS)
         done(client.create('/before', b'', EPHEMERAL))
         for other in others:
             other.pause()

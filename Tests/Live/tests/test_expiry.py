@@ -128,7 +128,8 @@ class Expiry(unittest.TestCase):
     @only_aviary
     def test_a_member_without_a_quorum_resets_connections_with_a_backlog(self):
         leader = self.ensemble.leader()
-        clients = [self.client(member, KEPT_MILLISECONDS) for member in self.ensemble.members if member is not leader]
+        clients = [self.client(member, ensembles.BRIEFLY_HELD_MILLISECONDS)
+                   for member in self.ensemble.members if member is not leader]
         for client in clients:
             # Autotuning would grow the buffer to several replies, which may be all that the server has sent so far.
             client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 64 << 10)

@@ -5,7 +5,7 @@ import signal
 import time
 import unittest
 
-from harness import rawclient
+from harness import QUICK_JVM, rawclient
 from harness.cshell import needs_cli
 from harness.deployment import routes, wait
 from harness.marks import needs_apache_39, needs_curator, needs_kazoo, only_in_full
@@ -137,9 +137,23 @@ class Campaign(WitnessCase):
     @needs_apache_39
     def test_the_witnesses_notice_apaches_elections(self):
         for host in self.hosts:
-            host.run_apache()
+            host.run_apache(*QUICK_JVM)
         noticed = self.disturbed_by(CAMPAIGN)
         self.assertEqual(2 * len(KINDS) * CAMPAIGN["kill"], sum(fault == "kill" for fault, _, _ in noticed))
+
+
+class Minority(FailoverCase):
+    def test_an_idle_client_of_an_isolated_member_has_time_to_move(self):
+        self.deploy()
+        for position in (0, 1):
+            isolated = self.serving()[position]
+            client = isolated.client(timeout_milliseconds=4000)
+            # Its next ping would be due now.
+            time.sleep(4 / 3)
+            with self.dropping(routes(isolated, self.others(isolated))):
+                self.assertRaises(ConnectionError, client.create, "/cut-off")
+                moved = self.new_leader(*self.others(isolated)).client(session=client.session)
+                self.assertEqual(client.session, moved.session)
 
 
 class Settings(FailoverCase):

@@ -28,7 +28,8 @@ PARTITIONS = int(os.environ.get("AVIARY_PARTITIONS") or 1)
 FIRST_PARTITION = int(os.environ.get("AVIARY_FIRST_PARTITION") or 0)
 # For each of the campaign's eight ensembles.
 CAMPAIGN_PARTITIONS = int(os.environ.get("AVIARY_PARTITIONS") or 25)
-LONGEST_PARTITION_SECONDS = 30
+SESSION_SECONDS = (4, 10, 4, 30, 6)
+LONGEST_PARTITION_SECONDS = 60
 NARROW_RATE = "1mbit"
 # At that rate each takes 0.4 s, and all of them longer than a session. A member reads them without throttling.
 BACKLOG_VALUE, BACKLOG_VALUES = bytes(50_000), 36
@@ -53,12 +54,12 @@ class PartitionCase(DeploymentCase):
         return process
 
     def partition_repeatedly(self, tick):
-        self.deploy(f"tickTime={tick}")
-        self.timeout = max(4, 2 * tick // 1000)
+        self.deploy(f"tickTime={tick}", "maxSessionTimeout=40000")
         self.curator = self.spawn(*JAVA, *peers.java_class("CuratorHolder", CURATOR_JARS))
         for number in range(FIRST_PARTITION, FIRST_PARTITION + PARTITIONS):
             wait(lambda: all(host.accepts_writes() for host in self.hosts), "that all members are back")
             leader, *followers = self.serving()
+            self.timeout = max(SESSION_SECONDS[number % len(SESSION_SECONDS)], 2 * tick // 1000)
             try:
                 self.partition(number, leader, *self.choose_sides(number // 3, leader, followers))
             except Exception as error:
@@ -69,7 +70,8 @@ class PartitionCase(DeploymentCase):
         victim, majority = minority[-1], [host for host in self.hosts if host not in minority]
         both = [route for host in minority for route in routes(host, majority)]
         # For a lone follower, a backlog in both directions takes the place of the complete cut.
-        is_congested = minority == backlogged and number % 3 == 0
+        # Only a short session expires behind that backlog.
+        is_congested = minority == backlogged and number % 3 == 0 and self.timeout <= 6
         cut = [] if is_congested else (both, both[::2], both[1::2])[number % 3]
         for host in backlogged:
             host.narrow(NARROW_RATE, both_ways=True)

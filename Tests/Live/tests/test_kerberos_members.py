@@ -118,7 +118,8 @@ class Members(unittest.TestCase):
     def test_with_the_kdc_frozen_clients_notice_nothing_and_a_leader_is_elected(self):
         # The KDC does not know these, so requests for their tickets occupy every thread that may wait for it.
         absent = [f'server.{n}=127.0.0.{n}:{harness.free_port()}:{harness.free_port()}:observer' for n in range(4, 9)]
-        ensemble = self.ensemble([AVIARY] * 3, *absent, 'fips-mode=true', written='zookeeper/_HOST').start()
+        ensemble = self.ensemble([AVIARY] * 3, *absent, 'fips-mode=true', 'holdConnections=false',
+                                 written='zookeeper/_HOST').start()
         follower, states = ensemble[1], []
         client = self.kazoo([follower])
         client.add_listener(states.append)
@@ -131,6 +132,7 @@ class Members(unittest.TestCase):
             self.assert_writes(client)
             self.assertEqual((0, None), newcomer.log_in(follower.client())[-1])
             self.assertEqual([], states)
+            # With holdConnections=false, the clients have to log in again too.
             self.elect_another(ensemble)
             self.assert_writes(client)
             shell.expect('SyncConnected')

@@ -30,7 +30,8 @@ NO_JAVA = 'There is no Java in Aviary, and its settings are those of zoo.cfg.'
 # Where answers differ from the recordings on purpose: a pattern of `command key: how`, and the reason.
 DIFFERENCES = (
     (r'monitor ((log|data_dir)_writable|disk_(free|size)_bytes|sequence_numbers_used_percent): added', "They are Aviary's own."),
-    (r'monitor (memory_\w+|leader_(id|losses)|possible_data_loss|keeper_extensions): added', "They are Aviary's own."),
+    (r'monitor (memory_\w+|election_\w+_total|leader_(id|losses)|possible_data_loss|keeper_extensions): added',
+     "They are Aviary's own."),
     (r'monitor (followers|fsync_threshold_exceed_count): added', 'Collectors ask for them; Apache had them once.'),
     (r'monitor \w+_per_namespace: (added|missing)', NOT_THIS_TREE),
     (r'monitor \w*\d+_(ack_latency|learner_handler_qp_\w+): (added|missing)', NOT_THIS_TREE),

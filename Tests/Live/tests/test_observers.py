@@ -73,7 +73,7 @@ class Observers(unittest.TestCase):
     def test_an_observer_that_is_cut_off_serves_nobody_and_harms_nobody(self):
         leader = self.ensemble.leader()
         writer = leader.client(timeout_milliseconds=ensembles.KEPT_MILLISECONDS)
-        client = self.observer.client(timeout_milliseconds=ensembles.KEPT_MILLISECONDS)
+        client = self.observer.client(timeout_milliseconds=ensembles.BRIEFLY_HELD_MILLISECONDS, limit=30)
         self.ensemble.proxy.order('cut', self.links)
         client.send(CREATE, rawclient.create_record('/while-cut-off', b''))
         with self.assertRaises(ConnectionError):
