@@ -49,7 +49,11 @@ package enum ProcessTree {
     private static func isWritten(_ link: String, _ directory: String) -> Bool {
         guard let file = try? Files.status(of: link, followsLinks: false), file.mode & S_IWUSR != 0
         else { return false }
-        return Files.canonical(link)?.hasPrefix("\(directory)/") ?? false
+        guard let path = Files.canonical(link), path.hasPrefix("\(directory)/") else {
+            return false
+        }
+        // A process in another container may have its own file at that path.
+        return (try? Files.status(of: link).inode) == (try? Files.status(of: path).inode)
     }
 
     /// A process as a message names it, such as `4711 (sleep)`; nil if it has exited.
