@@ -100,6 +100,8 @@ public struct AuthCredential: Hashable, Sendable {
 public struct SASLCredential: Hashable, Sendable {
     public var user: String
     public var password: String
+    /// Whether the session goes on without a login if the server has no SASL.
+    package var isOptional = false
 
     public init(user: String, password: String) {
         self.user = user

@@ -27,6 +27,10 @@ package struct AuthenticatedServers: ParsableArguments {
         guard parts.count == 2 else {
             throw ValidationError("write --auth as scheme:credential, as in digest:super:secret")
         }
+        if parts[0] == "sasl" {
+            throw ToolExit.found(
+                "--auth cannot log in with SASL; use --sasl-user and --sasl-password-file")
+        }
         return [AuthCredential(scheme: String(parts[0]), credential: Array(parts[1].utf8))]
     }
 }

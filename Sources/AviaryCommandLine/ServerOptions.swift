@@ -19,7 +19,7 @@ package struct ServerOptions: ParsableArguments {
     package var namedSessionTimeout: SecondsArgument?
 
     @OptionGroup package var encryption: ClientEncryption
-    @OptionGroup package var kerberos: KerberosOptions
+    @OptionGroup package var sasl: SASLOptions
 
     /// The login credentials, for a command that has `--auth`.
     package var credentials: [AuthCredential] = []
@@ -27,7 +27,7 @@ package struct ServerOptions: ParsableArguments {
     package init() {}
 
     private enum CodingKeys: CodingKey {
-        case namedServers, namedSessionTimeout, encryption, kerberos
+        case namedServers, namedSessionTimeout, encryption, sasl
     }
 
     /// The connect string, from the option or its defaults.
@@ -45,7 +45,7 @@ package struct ServerOptions: ParsableArguments {
         configuration.sessionTimeout = sessionTimeout.duration
         configuration.credentials = credentials
         configuration.tls = try encryption.tls()
-        configuration.kerberos = try kerberos.credential()
+        configuration.use(try sasl.login())
         return try await ZooKeeper.withSession(server, configuration: configuration) { zk in
             do throws(ClientError) {
                 try await zk.connect(within: configuration.sessionTimeout)

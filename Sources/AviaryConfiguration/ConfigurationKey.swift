@@ -101,6 +101,29 @@ extension ConfigurationKey {
         return name != "skipACL" && protective.contains(name)
     }
 
+    /// Whether a setting may admit or expose more than a server does without it.
+    static func mayWeaken(_ key: String, value: String) -> Bool {
+        let name = canonicalName(of: key)
+        if let strict = strictValues[name] { return value.lowercased() != strict }
+        if name.hasPrefix("authProvider.") || name == "enforce.auth.schemes"
+            || name.hasPrefix("java.security.")
+        {
+            return false
+        }
+        let exposing = [
+            "4lw.", "admin.", "metricsProvider.", "readonlymode.", "snapshot.trust.",
+            "networkBackup.",
+        ]
+        return protects(name) || exposing.contains(where: name.hasPrefix)
+    }
+
+    private static let strictValues = [
+        "skipACL": "no", "sessionRequireClientSASLAuth": "true", "enforce.auth.enabled": "true",
+        "audit.enable": "true", "DigestAuthenticationProvider.enabled": "false",
+        "allowSaslFailedClients": "false",
+        "admin.enableServer": "false",
+    ]
+
     private static let protective = Set(
         (security + clientEncryption + memberEncryption + kerberos + memberKerberos
             + metricsEncryption).map(\.name)

@@ -1,6 +1,6 @@
 import AviaryCore
 package import AviaryDigests
-import AviaryWire
+package import AviaryWire
 
 /// The authentication and authorization settings.
 package struct SecurityConfiguration: Sendable, Hashable {
@@ -51,7 +51,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
     /// A client must authenticate with one of these schemes; empty if authentication is optional.
     ///
     /// Source: AuthenticationHelper.initConfigurations, ZooKeeper 3.9.5.
-    var requiredSchemes: [ByteString] {
+    package var requiredSchemes: [ByteString] {
         if sessionRequireClientSASLAuth { return ["sasl"] }
         return enforceAuthEnabled ? namedSchemes.map { ByteString($0) } : []
     }
@@ -100,8 +100,11 @@ package struct SecurityConfiguration: Sendable, Hashable {
     var shutsEveryoneOut: Bool { requiredSchemes == ["sasl"] && !hasSASL }
 
     /// Whether the configuration implies that SASL should be available.
-    package var asksForSASL: Bool {
-        providers.contains(.sasl) || requiredSchemes.contains("sasl") || jaasSection != "Server"
+    ///
+    /// - Parameter membersUseIt: the provider may then be listed only for them.
+    package func asksForSASL(membersUseIt: Bool) -> Bool {
+        providers.contains(.sasl) && !membersUseIt || requiredSchemes.contains("sasl")
+            || jaasSection != "Server"
     }
 
     var hasSASL: Bool { jaasFile != nil || saslUsersFile != nil }

@@ -16,6 +16,8 @@ package enum Setting: Sendable {
     case boolean(Field<Bool>)
     /// ZooKeeper parses some flags as `yes` and `no`, and treats `true` as no.
     case yesOrNo(Field<Bool>)
+    /// Turns a protection off. As in ZooKeeper, only the exact spelling `yes` does.
+    case exactYes(Field<Bool>)
     case text(Field<String>)
     case optionalText(Field<String?>)
     /// A secret, which may be empty.
@@ -100,7 +102,7 @@ package enum Setting: Sendable {
         case .interval(let field): IntervalText.text(milliseconds: configuration[keyPath: field])
         case .fraction(let field): "\(configuration[keyPath: field])"
         case .boolean(let field): "\(configuration[keyPath: field])"
-        case .yesOrNo(let field): configuration[keyPath: field] ? "yes" : "no"
+        case .yesOrNo(let field), .exactYes(let field): configuration[keyPath: field] ? "yes" : "no"
         case .text(let field), .directory(let field), .oneOf(let field, _):
             configuration[keyPath: field]
         case .optionalText(let field): configuration[keyPath: field] ?? ""

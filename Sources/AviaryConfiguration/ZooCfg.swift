@@ -33,10 +33,12 @@ package enum ZooCfg {
             entries
                 + options.map {
                     PropertiesText.Entry(key: $0.key, value: $0.value, line: 0, source: $0.option)
-                }, overriding: flags.entries(from: JavaOptions.variables))
+                },
+            overriding: flags.unconfirmedEntries.filter(reading.isHarmless)
+                + flags.entries(from: JavaOptions.variables))
         try reading.finish(exists: exists, readFile: readFile)
         reading.warnAboutInactiveKeys()
-        try reading.checkIgnored(flags.entries(from: JavaOptions.ignoredVariables))
+        try reading.checkIgnored(flags.otherEntries)
         try reading.checkJavaTrustStore()
         return (reading.configuration, reading.warnings)
     }
@@ -55,6 +57,12 @@ package enum ZooCfg {
         var values: [String: String] = [:]
         for entry in try entries(of: text, file: file) { values[entry.key] = entry.value }
         return values
+    }
+
+    /// A line of a `zoo.cfg`. The value is escaped, so that it cannot span lines.
+    package static func line(_ key: String, _ value: String) -> String {
+        let escapes: [Unicode.Scalar: String] = ["\\": "\\\\", "\n": "\\n", "\r": "\\r"]
+        return "\(key)=" + value.unicodeScalars.map { escapes[$0] ?? String($0) }.joined()
     }
 
     /// The entries, with keys and values trimmed.

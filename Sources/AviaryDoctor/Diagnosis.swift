@@ -31,10 +31,9 @@ package struct Diagnosis: Sendable {
         self.skipped = skipped.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
 
-    /// How to log in, for use in advice. Only Kerberos satisfies a server that requires SASL: the
-    /// commands have no DIGEST-MD5 login, and neither --cert nor --auth uses SASL.
+    /// How to log in, for use in advice. Neither --cert nor --auth uses SASL.
     static let waysToLogIn =
-        "with --cert or --auth, or with --kerberos or --keytab if the servers require SASL"
+        "with --cert or --auth, or with --sasl-user, --kerberos or --keytab if the servers require SASL"
 
     package var skippedAsFindings: [Finding] {
         skipped.flatMap { remedy, checks in

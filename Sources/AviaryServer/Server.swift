@@ -101,8 +101,10 @@ package struct Server: Sendable {
 
     /// Reads the JAAS file, its keytabs and the users' file as startup would. Writes nothing, and
     /// does not contact the KDC.
-    package static func checkLogins(_ configuration: ServerConfiguration) throws(LaunchError) {
-        _ = try authentication(configuration) { _ in }
+    package static func checkLogins(
+        _ configuration: ServerConfiguration, warn: (String) -> Void = { _ in }
+    ) throws(LaunchError) {
+        _ = try authentication(configuration, warn: warn)
         _ = try MemberSASL(configuration)
     }
 

@@ -19,6 +19,11 @@ package enum ToolCommands {
             SnapshotCommand.self,
         ])
 
+    /// The subcommands of `aviary migrate`, other than the one that needs the server's code.
+    package static let migration: [any ParsableCommand.Type] = [
+        CheckMigrationCommand.self, ExportTreeCommand.self, ImportTreeCommand.self,
+    ]
+
     /// The subcommands of `aviary container`, other than the command that starts a server.
     package static let container: [any ParsableCommand.Type] = [ContainerStatusCommand.self]
     package static let chart = CommandGroup(

@@ -24,6 +24,8 @@ struct Aviary: AsyncParsableCommand {
                   Serve as the file says.
               aviary init orders --servers zk1.example,zk2.example,zk3.example --clients app --closed-root
                   Make an encrypted ensemble: certificates, a zoo.cfg for each server, and clients.
+              aviary migrate
+                  Say what a move from the Apache server on this machine would change.
               aviary config check zoo.cfg
                   Check the file without starting a server.
               aviary server zoo.cfg --log-level debug
@@ -49,7 +51,10 @@ struct Aviary: AsyncParsableCommand {
         groupedSubcommands: [
             CommandGroup(
                 name: "Server",
-                subcommands: [ServerCommand.self, ConfigCommand.self, ContainerCommand.self]),
+                subcommands: [
+                    ServerCommand.self, ConfigCommand.self, MigrateCommand.self,
+                    ContainerCommand.self,
+                ]),
             ToolCommands.setup, ShellCommands.nodes, ToolCommands.coordination,
             ToolCommands.operations, ToolCommands.data,
             CommandGroup(name: "Development", subcommands: [SimulateCommand.self]),

@@ -18,6 +18,7 @@ struct JVMFlagsTests {
             return text.replacing(/FLAG(?!S)/, with: Self.flag)
         }
         let flags = try JVMFlags(in: "conf", environment: { ["HEAP": "1g"][$0] }, readFile: read)
+        if let doubt = flags.doubt { throw doubt }
         let (configuration, warnings) = try ZooCfg.parse(
             "dataDir=/data\nclientPort=2181", file: "conf/zoo.cfg", flags: flags, readFile: noFiles)
         return (!configuration.security.digestEnabled, warnings.filter { !$0.isNote })
@@ -62,6 +63,10 @@ struct JVMFlagsTests {
 
     @Test(arguments: [
         "ulimit -n 65536",
+        "JMXPORT=9010",
+        "JVMFLAGS=\"$JVMFLAGS -javaagent:/exporter.jar=7071\"",
+        "JVMFLAGS=\"$JVMFLAGS -Xloggc:$UNSET/gc.log\"",
+        ": ${SERVER_JVMFLAGS:=-Xmx1g}",
         "source /missing",
         "JVMFLAGS=\"$JVMFLAGS -Xloggc:gc-`date +%F`.log\"",
         "JVMFLAGS=\"$JVMFLAGS -Djava.rmi.server.hostname=$(hostname -f)\"",
@@ -95,16 +100,54 @@ struct JVMFlagsTests {
         ("eval \"$(secrets)\"", 1),
         (". $(dirname $0)/more.sh", 1),
         (". conf/java.env", 1),
+        (": \"${SERVER_JVMFLAGS:=FLAG}\"", 1),
+        (": ${A=FLAG}\nJVMFLAGS=${A:-}", 2),
+        ("[ -r $ZOOBINDIR/more.sh ] && . $ZOOBINDIR/more.sh", 1),
+        (". ${ZOOKEEPER_PREFIX:-/opt}/more.sh", 1),
+        ("export \"$(cat flags)\"", 1),
+        ("part=/none\nfor part in $ZOOCFGDIR/*.sh; do . $part; done", 2),
+        (". $ZOOCFGDIR/*.sh", 1),
+        (". ~/more.sh", 1),
+        ("JVMFLAGS=FLAG\nJVMFLAGS=-Xmx1g &", 2),
+        ("JVMFLAGS=FLAG\nJVMFLAGS=-Xmx1g | cat", 2),
+        ("JVMFLAGS=FLAG\nunset -f JVMFLAGS", 2),
+        ("JVMFLAGS=\"-Xmx1g $SITE_FLAGS\"", 1),
+        ("printf -v JVMFLAGS %s \"$(cat flags)\"", 1),
+        ("command . conf/more.sh", 1),
     ])
     func `an unreadable line that may affect security stops the start`(script: String, line: Int) {
         let error = #expect(throws: ConfigurationError.self) { try parse(script) }
         #expect(error?.description.hasPrefix("conf/java.env:\(line): ") == true)
     }
 
-    @Test func `a security setting in Debian's JAVA_OPTS stops the start`() {
+    @Test func `a protection in Debian's JAVA_OPTS applies`() throws {
+        #expect(try parse("JAVA_OPTS=FLAG", named: "environment").isProtected)
+    }
+
+    @Test func `a superuser in Debian's JAVA_OPTS stops the start`() {
         let error = #expect(throws: ConfigurationError.self) {
-            try parse("JAVA_OPTS=FLAG", named: "environment")
+            try parse("JAVA_OPTS=-Dzookeeper.superUser=ops", named: "environment")
         }
         #expect(error?.file == "JAVA_OPTS in conf/environment")
+    }
+
+    @Test(arguments: ["skipACL=yes", "4lw.commands.whitelist=*", "snapCount=many"])
+    func `a weakening or invalid flag in JAVA_OPTS is left out with a warning`(setting: String)
+        throws
+    {
+        let warnings = try parse("JAVA_OPTS=-Dzookeeper.\(setting)", named: "environment").warnings
+        #expect(warnings.map { $0.message.hasPrefix("is ignored") && $0.isAdvisory } == [true])
+    }
+
+    @Test func `quotes that reach Java keep ACLs on`() throws {
+        let warnings = try parse("JVMFLAGS='-Dzookeeper.skipACL=\"yes\"'").warnings
+        #expect(warnings.map { $0.message.hasPrefix("is read as no") } == [true])
+    }
+
+    @Test(arguments: ["YES", "Yes", "true", "1"])
+    func `only the exact spelling of skipACL turns ACLs off`(value: String) throws {
+        let (configuration, warnings) = try ZooCfg.parse(
+            "dataDir=/data\nclientPort=2181\nskipACL=\(value)", file: "zoo.cfg", readFile: noFiles)
+        #expect(!configuration.core.skipACL && warnings.map(\.key) == ["skipACL"])
     }
 }

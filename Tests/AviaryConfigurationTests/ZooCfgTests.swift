@@ -305,7 +305,7 @@ struct `Refusals of a zoo.cfg` {
 
     @Test(arguments: [
         ("clientPort=70000", "write a port from 0 to 65535, as in clientPort=2181"),
-        ("skipACL=true", "is neither yes nor no; write one of them"),
+        ("leaderServes=true", "is neither yes nor no; write one of them"),
         ("enforceQuota=yes", "is neither true nor false; write one of them"),
         ("dataLogDir=", "dataLogDir has no value; write dataLogDir=/var/lib/aviary-log"),
         ("server.x=a:1:2", "has no number for its server; write server.1=host:2888:3888"),
@@ -317,8 +317,8 @@ struct `Refusals of a zoo.cfg` {
 
     @Test func `a refusal names file and line and is one line`() throws {
         #expect(
-            try refusal(after: "# comment", "skipACL=\\ntrue\\rno")
-                == "zoo.cfg:4: skipACL=true\\rno is neither yes nor no; write one of them")
+            try refusal(after: "# comment", "leaderServes=\\ntrue\\rno")
+                == "zoo.cfg:4: leaderServes=true\\rno is neither yes nor no; write one of them")
     }
 
     @Test(arguments: [

@@ -14,8 +14,9 @@ GROUPS = {
     "tls": """certificate_commands certificate_files chains exposure init init_clients lifecycle member_security
         tls_clients tls_records""",
     "kerberos": "kerberos kerberos_members login_files",
-    "tools": """audit aviary_cshell bench command_line configurations doctor doctor_healthy emergencies jobs locks
-        operations previews process recovery_tools restore shell shell_editor tools transfer tree""",
+    "tools": """audit aviary_cshell bench command_line configurations doctor doctor_healthy emergencies jobs
+        keeper_move locks migrate operations previews process recovery_tools restore shell shell_editor
+        tools transfer tree""",
     "console": "console console_* http_limits monitoring prometheus",
     "chart": "chart container kubernetes kubernetes_*",
     "examples": "example_libraries example_systems examples fault_matrix midonet",
@@ -33,7 +34,7 @@ NOT_IN_CI = """bench.AgainstApache bench.Workloads c_client_suite certificate_fi
     ensemble_mixed.Replacement example_systems.Secured health histories interop.DataDirectory kazoo.Recipes
     kazoo_suite.TLS.test_the_rest_* large_site lifecycle.Lifecycle locks.Contention long_steps
     member_security.Authenticated member_security.Encrypted midonet.ClusterServices operations.Membership
-    recipes.Recipes recovery_tools.FromInit restore.MixedMembers roundtrip.RoundTrip zkcli"""
+    migrate.Ensembles recipes.Recipes recovery_tools.FromInit restore.MixedMembers roundtrip.RoundTrip zkcli"""
 
 MARKERS = {
     **dict.fromkeys(GROUPS, "a group of live tests"),

@@ -31,8 +31,10 @@ extension ClientSession {
     mutating func receiveSASL(
         _ header: ReplyHeader, _ reader: inout JuteReader, at now: NIODeadline
     ) throws(WireError) {
-        guard header.error == 0, let token = try reader.readBuffer(),
-            let step = sasl?.step(token)
+        let token = header.error == 0 ? try reader.readBuffer() : nil
+        let isSkipped =
+            header.error == 0 && token == nil && settings.configuration.sasl?.isOptional == true
+        guard let step = isSkipped ? .done : token.flatMap({ sasl?.step($0) })
         else {
             end(.authenticationFailed)
             return

@@ -4,7 +4,8 @@ import AviaryCore
 extension ConfigurationKey {
     @KeyList static var security: [ConfigurationKey] {
         ConfigurationKey(
-            "skipACL", .yesOrNo(\.core.skipACL), "Whether ACL checks are skipped.")
+            "skipACL", .exactYes(\.core.skipACL),
+            "Whether ACL checks are skipped: only for exactly `yes`.")
         ConfigurationKey(
             "DigestAuthenticationProvider.enabled", .boolean(\.security.digestEnabled),
             "Whether clients can log in with the scheme `digest`.")

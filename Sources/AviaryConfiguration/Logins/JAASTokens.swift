@@ -36,7 +36,11 @@ struct JAASTokens {
     mutating func expect(_ sign: String) throws(ConfigurationError) {
         let token = try next()
         guard token?.text == sign, token?.isQuoted == false else {
-            throw error("has \(token?.text ?? "its end") where \(sign) belongs")
+            // A word may be a password.
+            let found = token.map {
+                !$0.isQuoted && $0.text.allSatisfy(Self.signs.contains) ? $0.text : "a word"
+            }
+            throw error("has \(found ?? "its end") where \(sign) belongs")
         }
     }
 

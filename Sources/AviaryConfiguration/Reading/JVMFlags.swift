@@ -7,14 +7,23 @@ import AviaryWire
 /// Source: zkEnv.sh, ZooKeeper 3.9.5; `environment` is the file of Debian's package.
 package struct JVMFlags {
     /// The shell files, in the order in which they are sourced.
-    private static let scripts = ["environment", "zookeeper-env.sh", "java.env"]
+    package static let scripts = ["environment", "zookeeper-env.sh", "java.env"]
     /// Commands that cannot change a variable of the calling shell, or that `ShellScript` handles.
     private static let inertCommands: Set = ["[", "[[", "test", "set", ":", "return", "exit"]
     private static let declarations: Set = ["export", "declare", "typeset", "readonly", "local"]
     private static let maximumNesting = 8
+    private static let flagVariables = JavaOptions.variables + JavaOptions.ignoredVariables
+    /// The variables that Apache's scripts set before they source these files.
+    private static let launcherVariables: Set = ["ZOOBINDIR", "ZOOBIN", "ZOOKEEPER_PREFIX"]
 
     private(set) var warnings: [ConfigurationWarning] = []
-    private let environment: (String) -> String?
+    /// A line that may hide a security setting. Releases up to 0.4.0 read what they could not resolve
+    /// as empty, and so do these flags. They are fit only for a server that has run with them before.
+    package private(set) var doubt: ConfigurationError?
+    /// Settings from files that releases up to 0.4.0 did not read.
+    private var included: [PropertiesText.Entry] = []
+    private var isStrict = false
+    private var environment: (String) -> String?
     /// The variables that the shell files have set, each with the file that set it.
     private var assigned: [String: (value: String, file: String)] = [:]
 
@@ -29,11 +38,48 @@ package struct JVMFlags {
         }
     ) throws(ConfigurationError) {
         self.environment = environment
+        var strict = self
+        strict.isStrict = true
+        do {
+            try strict.evaluate(directory, readFile)
+            self = strict
+        } catch {
+            try evaluate(directory, readFile)
+            doubt = error
+        }
+        warnAboutJMX()
+    }
+
+    /// The flags that set these Java properties.
+    package init(properties: [String: String]) {
+        let flags = properties.sorted(by: <).map { "-D\($0)=\($1)" }
+        self.init(environment: ["JVMFLAGS": JavaOptions.text(of: flags)])
+    }
+
+    /// Adds the settings in the shell files of a second directory, as `unconfirmedEntries`.
+    package mutating func include(_ directory: String) {
+        let other: JVMFlags
+        do {
+            other = try JVMFlags(in: directory) { [environment] in
+                Self.flagVariables.contains($0) ? nil : environment($0)
+            }
+        } catch {
+            doubt = doubt ?? error
+            return
+        }
+        included += other.entries(from: JavaOptions.variables)
+        warnings += other.warnings
+        doubt = doubt ?? other.doubt
+    }
+
+    private mutating func evaluate(_ directory: String?, _ readFile: TextFileReader)
+        throws(ConfigurationError)
+    {
         if let directory {
             assigned["ZOOCFGDIR"] = (directory, directory)
             for name in Self.scripts { try source("\(directory)/\(name)", nesting: 0, readFile) }
         }
-        for variable in JavaOptions.variables + JavaOptions.ignoredVariables {
+        for variable in Self.flagVariables {
             try includeArgumentFiles(of: variable, readFile)
         }
     }
@@ -66,7 +112,36 @@ package struct JVMFlags {
         }
     }
 
-    private subscript(name: String) -> String? { assigned[name]?.value ?? environment(name) }
+    /// Settings that apply only if they weaken no protection, because an upgrade must not do that:
+    /// Debian's `JAVA_OPTS`, and those of `include`.
+    var unconfirmedEntries: [PropertiesText.Entry] {
+        included + (assigned["JAVA_OPTS"] == nil ? [] : entries(from: ["JAVA_OPTS"]))
+    }
+
+    /// All settings that do not simply apply.
+    var otherEntries: [PropertiesText.Entry] {
+        included + entries(from: JavaOptions.ignoredVariables)
+    }
+
+    private subscript(name: String) -> String? {
+        assigned[name]?.value ?? environment(name)
+            ?? (isStrict && Self.launcherVariables.contains(name)
+                ? String(ShellScript.unknown) : nil)
+    }
+
+    private mutating func warnAboutJMX() {
+        for name in Self.flagVariables + ["JMXPORT"] {
+            let words = JavaOptions.words(of: self[name] ?? "")
+            guard name == "JMXPORT" ? !words.isEmpty : words.contains(where: JavaOptions.exposesJMX)
+            else { continue }
+            warnings.append(
+                ConfigurationWarning(
+                    file: assigned[name]?.file ?? "the environment", key: name,
+                    message:
+                        "asks for JMX or a Java agent, which Aviary does not have; monitor /metrics or mntr instead",
+                    isAdvisory: true))
+        }
+    }
 
     // MARK: Shell files
 
@@ -77,7 +152,9 @@ package struct JVMFlags {
     ) throws(ConfigurationError) -> Bool {
         var script: ShellScript
         do {
-            script = ShellScript(try readFile(file))
+            script = ShellScript(try readFile(file)) { [isStrict] in
+                isStrict && !Self.flagVariables.contains($0) ? String(ShellScript.unknown) : ""
+            }
         } catch {
             if error.isMissing || FileKind(file) == .directory { return false }
             throw ConfigurationError(file: file, line: nil, reason: error.reason)
@@ -88,9 +165,37 @@ package struct JVMFlags {
                     file: file, line: command.line, reason: "a quote or bracket is not closed")
             }
             if isConditional { command.isConditional = true }
+            if isStrict, command.isInSubshell || command.words.starts(with: ["unset", "-f"]) {
+                command.isConditional = true
+            }
+            if isStrict { try checkSideEffects(of: command, in: file) }
             try read(command, in: file, nesting: nesting, readFile)
         }
         return true
+    }
+
+    /// Looks for ways of setting a variable that `read` does not follow.
+    private mutating func checkSideEffects(of command: ShellScript.Command, in file: String)
+        throws(ConfigurationError)
+    {
+        var uncertain = command
+        uncertain.isConditional = true
+        for word in command.defaults { try assign(word, uncertain, in: file) }
+        guard let first = command.words.first, !Self.inertCommands.contains(first),
+            !["echo", "unset", ".", "source"].contains(first)
+        else { return }
+        let arguments = command.words.dropFirst()
+        // The head of a `for` loop.
+        if arguments.first == "in" {
+            return try assign("\(first)=\(ShellScript.unknown)", command, in: file)
+        }
+        let maySetFlags =
+            Self.declarations.contains(first)
+            ? arguments.contains { $0.prefix { $0 != "=" }.contains(ShellScript.unknown) }
+            : first == String(ShellScript.unknown)
+                || arguments.contains(where: Self.flagVariables.contains)
+                || arguments.dropLast().contains { [".", "source", "eval", "export"].contains($0) }
+        if maySetFlags { throw Self.refusal("this line", file, command) }
     }
 
     private mutating func read(
@@ -111,6 +216,12 @@ package struct JVMFlags {
             else { throw Self.refusal("the sourced file", file, command) }
             let exists = try source(
                 path, nesting: nesting + 1, isConditional: command.isConditional, readFile)
+            let isResolved =
+                (path.hasPrefix("/") || path.hasPrefix(Self.directory(of: file) + "/"))
+                && !path.contains { "*?[".contains($0) }
+            if isStrict, !exists, !isResolved {
+                throw Self.refusal("the sourced file", file, command)
+            }
             if !exists, !command.isConditional {
                 warn(path, "does not exist, and is skipped", file, command)
             }
@@ -140,7 +251,7 @@ package struct JVMFlags {
         let old = self[name] ?? ""
         var value = appends ? old + given : given
         if command.isConditional { value = Self.either(old, value) }
-        if (JavaOptions.variables + JavaOptions.ignoredVariables).contains(name) {
+        if Self.flagVariables.contains(name) {
             let words = JavaOptions.words(of: value)
             let unknown = words.filter { $0.contains(ShellScript.unknown) }
             if let concern = unknown.lazy.compactMap(JavaOptions.securityConcern).first {
@@ -174,7 +285,8 @@ package struct JVMFlags {
             file: file, line: command.line,
             reason:
                 "only a shell can evaluate \(subject.onOneLine), and skipping it could leave the "
-                + "server unprotected; write the flags as plain assignments, or as keys in zoo.cfg")
+                + "server unprotected; run `aviary migrate` while Apache's server is running, or "
+                + "write the flags as plain assignments or as keys in zoo.cfg")
     }
 
     private mutating func warn(
@@ -200,10 +312,7 @@ package struct JVMFlags {
                 continue
             }
             do {
-                let lines = try readFile(file).split(whereSeparator: \.isNewline)
-                words += lines.flatMap {
-                    JavaOptions.words(of: String($0)).prefix { $0.first != "#" }
-                }
+                words += JavaOptions.words(ofArgumentFile: try readFile(file))
             } catch {
                 throw ConfigurationError(
                     file: file, line: nil, reason: "\(error.reason); \(variable) names it")

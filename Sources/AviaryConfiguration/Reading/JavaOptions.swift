@@ -6,16 +6,23 @@ enum JavaOptions {
     /// The variables that the scripts put on the command line, in the same order.
     static let variables = ["SERVER_JVMFLAGS", "JVMFLAGS", "KAFKA_OPTS"]
 
-    /// Variables that only some launchers or Java itself read. Their settings are not applied.
+    /// Variables that only some launchers or Java itself read. Their settings are not applied, except
+    /// for `JVMFlags.unconfirmedEntries`.
     static let ignoredVariables = [
         "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS", "JAVA_OPTS", "EXTRA_ARGS",
     ]
 
     static func entries(in flags: String, source: String) -> [PropertiesText.Entry] {
-        properties(in: flags).compactMap { name, value in
-            key(of: name).map {
-                PropertiesText.Entry(key: $0, value: value, line: 0, source: source)
-            }
+        let literal = flags.split(whereSeparator: \.isWhitespace)
+        return properties(in: flags).compactMap { name, value in
+            guard let key = key(of: name) else { return nil }
+            // A shell passes the quotes in a variable on to Java, where they keep these switches off.
+            let isQuoted =
+                ["skipACL=yes", "allowSaslFailedClients=true"].contains(
+                    "\(key)=\(value.lowercased())")
+                && !literal.contains("-D\(name)=\(value)"[...])
+            return PropertiesText.Entry(
+                key: key, value: isQuoted ? "\"\(value)\"" : value, line: 0, source: source)
         }
     }
 
@@ -32,6 +39,18 @@ enum JavaOptions {
             $0.hasPrefix(name) || name.hasPrefix($0)
         }
         return isOpen && mayProtect ? name : nil
+    }
+
+    static func exposesJMX(_ flag: String) -> Bool {
+        ["-javaagent:", "-Dcom.sun.management.jmxremote.port="].contains(where: flag.hasPrefix)
+    }
+
+    /// Whether Apache's server ignores this key in `zoo.cfg`, although Aviary applies it. Apache turns
+    /// the key into a property by adding `zookeeper.` to it.
+    static func isIgnoredInFile(_ key: String) -> Bool {
+        key.hasPrefix("zookeeper.")
+            || withoutPrefix.contains(where: key.hasPrefix)
+                && !["fsync.warningthresholdms", "jute.maxbuffer.extrasize"].contains(key)
     }
 
     static func argumentFile(in flag: String) -> String? {
@@ -51,7 +70,7 @@ enum JavaOptions {
     }
 
     /// The `zoo.cfg` key for a Java property; nil if the property is not a server setting.
-    private static func key(of property: String) -> String? {
+    static func key(of property: String) -> String? {
         let prefix = "zookeeper."
         if property.hasPrefix(prefix) {
             let key = String(property.dropFirst(prefix.count))
@@ -81,6 +100,12 @@ enum JavaOptions {
         "localSessionsUpgradingEnabled", "observerMasterPort", "secureClientPort", "sslQuorum",
         "portUnification",
     ]
+
+    static func words(ofArgumentFile text: String) -> [String] {
+        text.split(whereSeparator: \.isNewline).flatMap {
+            words(of: String($0)).prefix { $0.first != "#" }
+        }
+    }
 
     /// The inverse of `words(of:)`.
     static func text(of words: [String]) -> String {

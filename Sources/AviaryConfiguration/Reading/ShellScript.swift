@@ -9,6 +9,10 @@ struct ShellScript {
         var isConditional: Bool
         /// Whether a quote or bracket is still open at the end of the file.
         var isUnfinished = false
+        /// The assignments that `${NAME:=VALUE}` may make, as `NAME=VALUE`.
+        var defaults: [String] = []
+        /// Whether `&` or `|` follows, so that its assignments do not last.
+        var isInSubshell = false
     }
 
     /// Stands for text that only a shell could compute, such as the output of `$(hostname)`.
@@ -23,12 +27,17 @@ struct ShellScript {
     /// never run.
     private var mayHaveEnded = false
     private var isUnfinished = false
+    private var defaults: [String] = []
+    private let valueOfUnset: (String) -> String
 
     private static let openers: Set = ["if", "case", "for", "while", "until", "{"]
     private static let closers: Set = ["fi", "esac", "done", "}"]
     private static let connectors: Set = ["then", "elif", "else", "do", "!"]
 
-    init(_ text: String) { rest = text[...] }
+    /// - Parameter valueOfUnset: replaces `$NAME` if the variable is not set.
+    init(_ text: String, valueOfUnset: @escaping (String) -> String) {
+        (rest, self.valueOfUnset) = (text[...], valueOfUnset)
+    }
 
     /// The next command, without keywords such as `then`; nil at the end.
     mutating func next(_ variable: (String) -> String?) -> Command? {
@@ -52,9 +61,15 @@ struct ShellScript {
         }
         if depth > 0 { command.isConditional = true }
         command.isUnfinished = isUnfinished
+        command.defaults = exchange(&defaults, with: [])
         if ["return", "exit"].contains(command.words.first) { mayHaveEnded = true }
         if !command.words.isEmpty { followsOperator = false }
-        if let end = take(), "&|(".contains(end) { followsOperator = true }
+        if let end = take(), "&|(".contains(end) {
+            followsOperator = true
+            command.isInSubshell =
+                end != "(" && rest.first != end && command.words.last?.last != ">"
+                && rest.first != ">"
+        }
         return command
     }
 
@@ -119,20 +134,24 @@ struct ShellScript {
         guard first == "{" else {
             let name = rest.prefix(while: \.isInShellName)
             rest = rest.dropFirst(name.count)
-            return name.isEmpty ? unknown : variable(String(name)) ?? ""
+            return name.isEmpty ? unknown : variable(String(name)) ?? valueOfUnset(String(name))
         }
         let inner = enclosed(closing: "}")
         let name = inner.prefix(while: \.isInShellName)
         var (value, operation) = (variable(String(name)), inner.dropFirst(name.count))
-        if operation.isEmpty { return value ?? "" }
+        if operation.isEmpty { return value ?? valueOfUnset(String(name)) }
         if operation.first == ":" {
             operation.removeFirst()
             if value == "" { value = nil }
         }
+        if operation.first == "=", value == nil {
+            defaults.append(
+                name + operation.replacing("$", with: unknown).filter { !"\"'".contains($0) })
+        }
         guard let sign = operation.popFirst(), "-+".contains(sign), !operation.contains("${"),
             value?.first != Self.unknown
         else { return unknown }
-        var operand = ShellScript(String(operation))
+        var operand = ShellScript(String(operation), valueOfUnset: valueOfUnset)
         let other = operand.text(until: { _ in false }, isQuoted: false, variable)
         return sign == "-" ? value ?? other : value == nil ? "" : other
     }

@@ -9,6 +9,16 @@ extension ZooCfgReading {
                 "enforce.auth.schemes",
                 without: "enforce.auth.enabled=true; clients need not authenticate")
         }
+        if security.providers.contains(.sasl), !security.hasSASL, !security.shutsEveryoneOut,
+            let entry = configuration.origins.entries.first(where: {
+                $0.value == SecurityConfiguration.Provider.sasl.rawValue
+            })
+        {
+            advise(
+                entry,
+                "enables SASL, but there are no users; if Apache got them from JVM flags, run `aviary migrate`"
+            )
+        }
         if !configuration.encryption.memberSASL.isEnabled {
             warnAboutKeys("quorum.auth.kerberos.", without: "quorum.auth.enableSasl=true")
         }
@@ -17,6 +27,13 @@ extension ZooCfgReading {
                 "metricsProvider.httpsPort",
                 without: "metricsProvider.className=\(AdminConfiguration.prometheusProvider)")
         }
+    }
+
+    /// Whether a setting is valid, and weakens no protection.
+    func isHarmless(_ entry: PropertiesText.Entry) -> Bool {
+        var trial = ZooCfgReading(file: file)
+        return !ConfigurationKey.mayWeaken(entry.key, value: entry.value)
+            && (try? trial.take([entry])) != nil && trial.warnings.isEmpty
     }
 
     /// Warns about `zoo.cfg` keys that are set only in an environment variable that Aviary ignores.

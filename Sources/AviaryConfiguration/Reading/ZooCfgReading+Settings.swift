@@ -30,6 +30,7 @@ extension ZooCfgReading {
             configuration[keyPath: field] = try choice(entry, yes: "true", no: "false")
         case .yesOrNo(let field):
             configuration[keyPath: field] = try choice(entry, yes: "yes", no: "no")
+        case .exactYes(let field): configuration[keyPath: field] = isExactlyYes(entry)
         case .text(let field):
             configuration[keyPath: field] = entry.value
         case .oneOf(let field, let words):

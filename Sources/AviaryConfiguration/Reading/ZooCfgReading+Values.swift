@@ -29,6 +29,15 @@ extension ZooCfgReading {
         }
     }
 
+    mutating func isExactlyYes(_ entry: PropertiesText.Entry) -> Bool {
+        if entry.value != "yes", entry.value.lowercased() != "no" {
+            advise(
+                entry, "is read as no, as in Apache, so the protection stays on; remove the setting"
+            )
+        }
+        return entry.value == "yes"
+    }
+
     func refusal(_ entry: PropertiesText.Entry, _ reason: String) -> ConfigurationError {
         ConfigurationError(file: file, entry, reason)
     }

@@ -52,7 +52,9 @@ struct ZooCfgReading {
         configuration.origins = SettingOrigins(
             entries: others.filter { last[$0.key] == $0 }.map(\.withoutSecret) + memberEntries)
         for entry in others where last[entry.key] == entry {
+            let count = warnings.count
             try take(entry)
+            if entry.key == "skipACL", warnings.count > count { continue }
             // Do not log an unknown key's value: the key has no effect, and may be a misspelled
             // password key.
             let isKnown = ConfigurationKey.named(entry.key) != nil

@@ -51,9 +51,14 @@ package struct DataTree: ~Copyable, Sendable {
     /// The tree of a server that has never run.
     package init(hashSeed: UInt64, extendedTypes: Bool) {
         self.init(emptyWithHashSeed: hashSeed, extendedTypes: extendedTypes)
+        load(path: [], data: [], acl: ACL.openToAll, stat: StatPersisted())
+        loadReservedNodes()
+    }
+
+    /// Adds `/zookeeper` and its children to a tree that has only its root.
+    package mutating func loadReservedNodes() {
         var configStat = StatPersisted()
         configStat.aversion = -1
-        load(path: [], data: [], acl: ACL.openToAll, stat: StatPersisted())
         for path: Path in ["/zookeeper", "/zookeeper/quota"] {
             load(path: path.bytes, data: [], acl: ACL.openToAll, stat: StatPersisted())
         }

@@ -48,7 +48,7 @@ extension SASLPolicy {
             let section = security.jaasSection
             // Many JAAS files have only a client section. Apache's server then starts without SASL.
             let hasSection = try SASLUsers.has(section: section, jaas: text, file: file)
-            if hasSection || security.asksForSASL {
+            if hasSection || security.asksForSASL(membersUseIt: !isNeeded) {
                 passwords = try SASLUsers.parse(
                     jaas: text, section: section, file: file,
                     properties: security.javaProperties.exposed)
@@ -57,7 +57,7 @@ extension SASLPolicy {
             }
         }
         if let file = security.saslUsersFile {
-            let own = try SASLUsers.parse(lines: try Self.read(file), file: file)
+            let own = try SASLUsers.parse(lines: try Self.read(file), file: file, warn: warn)
             passwords.merge(own) { _, own in own }
         }
         if let password = security.saslSuperPassword, !passwords.isEmpty {

@@ -8,7 +8,7 @@ package enum SASLUsers {
     ///
     /// - Parameter file: the file name for error messages.
     package static func parse(
-        lines text: String, file: String
+        lines text: String, file: String, warn: (String) -> Void = { _ in }
     ) throws(ConfigurationError) -> [ByteString: ByteString] {
         var passwords: [ByteString: ByteString] = [:]
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
@@ -21,6 +21,9 @@ package enum SASLUsers {
                     file: file, line: index + 1,
                     reason: "is not a user and a password; write it as in bob:secret")
             }
+            if let doubt = doubt(aboutUser: parts[0], password: parts[1]) {
+                warn("\(file):\(index + 1): \(doubt); the line is taken literally")
+            }
             let user = ByteString(String(parts[0]))
             guard passwords.updateValue(ByteString(String(parts[1])), forKey: user) == nil else {
                 throw ConfigurationError(
@@ -29,6 +32,16 @@ package enum SASLUsers {
             }
         }
         return try nonEmpty(passwords, file)
+    }
+
+    /// Such a password may be meant, so it is not an error.
+    private static func doubt(aboutUser user: Substring, password: Substring) -> String? {
+        if [user.first, password.first].contains(where: { $0.map("\"'“‘".contains) == true }) {
+            return "quotes count as part of the user or password"
+        }
+        if password.contains(/\s(#|\/\/|;)/) { return "a comment needs a line of its own" }
+        let hasSpace = [user.first, user.last, password.first].contains { $0?.isWhitespace == true }
+        return hasSpace ? "spaces count as part of the user or password" : nil
     }
 
     /// Reads the users of one section of a JAAS file: the `user_NAME="PASSWORD"` options of its

@@ -10,6 +10,8 @@ package struct DiskStatistics: Sendable {
     var log = LogQueue()
     var snapshotTimes = Distribution()
     var snapshotErrors = 0
+    /// Failed attempts to write the log. Apache exits at the first.
+    var logErrors = 0
     var transactionsLoaded = Distribution()
     var recoveryTime = Distribution()
     var snapshotLoadTime = Distribution()

@@ -222,6 +222,7 @@ final class DiskThreads: Sendable {
         let (isFirst, shouldReport) = health.withLock { health in
             (health.failed(at: Clock.now.monotonicMilliseconds), health.isReportDue)
         }
+        measured.withLock { $0.logErrors += 1 }
         if isFirst { driver.storage(isStalled: true) }
         if shouldReport {
             logger.error(

@@ -11,8 +11,12 @@ extension Metrics {
     init(_ driver: ServerDriver, _ configuration: ConfigurationText, startedAt: Int64) {
         self.init()
         text("version", AviaryVersion.zooKeeperText)
+        let files = (open: OwnProcess.openFileCount, limit: OwnProcess.fileLimit)
         let now = driver.enter { core, _, now in
             text("server_state", core.mode)
+            // Early, because collectd reads only the start of the answer.
+            gauge("open_file_descriptor_count", files.open)
+            gauge("max_file_descriptor_count", files.limit)
             add(core)
             addEnsemble(core, at: now)
             return now
@@ -43,8 +47,6 @@ extension Metrics {
         if let memory = Memory.processBytes { gauge("memory_resident_bytes", memory.resident) }
         gauge("memory_limit_bytes", configuration.configuration.core.effectiveMemoryLimit)
         gauge("fsync_threshold_exceed_count", driver.diskStatistics.slowSyncs)
-        gauge("open_file_descriptor_count", OwnProcess.openFileCount)
-        gauge("max_file_descriptor_count", OwnProcess.fileLimit)
         driver.enter { core, _, _ in addQuorumTimes(core) }
         for queue in driver.learnerQueues.all {
             summary("learner_handler_qp_size", queue.sizes, of: "\(queue.learner)")
@@ -60,6 +62,7 @@ extension Metrics {
         summary("fsynctime", disk.syncTimes)
         summary("snapshottime", disk.snapshotTimes)
         counter("snapshot_error_count", disk.snapshotErrors)
+        counter("unrecoverable_error_count", disk.logErrors)
         summary("startup_txns_loaded", disk.transactionsLoaded)
         summary("startup_txns_load_time", disk.logLoadTime)
         summary("startup_snap_load_time", disk.snapshotLoadTime)
@@ -102,7 +105,6 @@ extension Metrics {
         "response_packet_get_children_cache_hits", "response_packet_get_children_cache_misses",
         "skip_learner_request_to_next_processor_count",
         "stale_replies", "stale_requests", "stale_requests_dropped",
-        "unrecoverable_error_count",
     ]
     private static let idleSummaries = [
         "commit_commit_proc_req_queued", "commit_process_time",

@@ -34,6 +34,13 @@ private func plainText(of error: NIOConnectionError) -> String {
     return causes.isEmpty ? "it has no address" : causes.joined(separator: ", ")
 }
 
+/// Why another member's packet or snapshot cannot be read.
+func packetText(of error: any Error) -> String {
+    let text = "malformed packet (\(plainText(of: error)))"
+    guard case WireError.lengthOutOfBounds(let length) = error, length > 0 else { return text }
+    return "\(text): it exceeds this server's jute.maxbuffer; set the same value on all members"
+}
+
 extension WireError {
     var words: String {
         switch self {

@@ -103,7 +103,7 @@ final class LeaderLink: ChannelDuplexHandler {
         packets.tidy()
         self.packets = packets
         links.events.deliver(events)
-        if let failure { fail("malformed packet (\(plainText(of: failure)))") }
+        if let failure { fail(packetText(of: failure)) }
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {

@@ -189,7 +189,9 @@ final class LearnerLink: ChannelInboundHandler {
             events.append(.quorum(.learnerSending(id)))
         }
         links.events.deliver(events)
-        if let failure { fail("malformed packet (\(failure.words))") }
+        if let failure {
+            fail(isIntroduced ? packetText(of: failure) : "malformed packet (\(failure.words))")
+        }
     }
 
     private func count(_ message: LearnerMessage) {

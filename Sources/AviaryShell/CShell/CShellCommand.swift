@@ -46,7 +46,7 @@ package struct CShellCommand: AsyncParsableCommand {
     @Flag(help: "Print the mode of created nodes, as since 3.5.6: [/foo] node (mode: 0).")
     var modes = false
 
-    @OptionGroup var kerberos: KerberosOptions
+    @OptionGroup var sasl: SASLOptions
 
     @Argument(help: ArgumentHelp("The servers, and cmd:COMMAND.", valueName: "host:port,…"))
     var words: [String] = []
@@ -85,7 +85,7 @@ package struct CShellCommand: AsyncParsableCommand {
         configuration.sessionTimeout = .seconds(30)
         configuration.allowsReadOnly = readOnly
         configuration.tls = tls
-        configuration.kerberos = try kerberos.credential()
+        configuration.use(try sasl.login())
         configuration.eventLoopGroup = ShellActor.eventLoops
         let (line, final, modes) = (batch, configuration, modes)
         let code = await ShellActor.run {

@@ -27,7 +27,7 @@ struct ImportPlan {
     private static let maximumPendingRequests = 256
     private static let maximumPendingByteCount = 8 << 20
 
-    private let file: ExportFile
+    private let file: ExportFile<ShellError>
     private let client: ZooKeeper
     /// Whether the file may be from version 0.1.
     private var isOld = true
@@ -55,14 +55,17 @@ struct ImportPlan {
         _ file: String, below top: Path, _ client: ZooKeeper, _ options: Options,
         note: @ShellActor @Sendable (String) -> Void
     ) async throws(ShellError) -> Counts {
-        let plan = try await ImportPlan(try ExportFile(file), below: top, client, options)
+        let plan = try await ImportPlan(
+            try ExportFile(file) { ShellError($0) }, below: top, client, options)
         for text in plan.notes { await note(text) }
         if !options.isDryRun { try await plan.carryOut() }
         let replaced = plan.entries.count { plan.existing.contains($0.target) }
         return (plan.entries.count - replaced, replaced)
     }
 
-    private init(_ file: ExportFile, below top: Path, _ client: ZooKeeper, _ options: Options)
+    private init(
+        _ file: ExportFile<ShellError>, below top: Path, _ client: ZooKeeper, _ options: Options
+    )
         async throws(ShellError)
     {
         self.file = file

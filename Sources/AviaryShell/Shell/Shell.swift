@@ -11,7 +11,7 @@ final class Shell {
         var allowsReadOnly = false
         var waitsForConnection = false
         var tls: ClientTLS?
-        var kerberos: KerberosCredential?
+        var sasl = SASLLogin.anonymous
         var credentials: [AuthCredential] = []
         var form = Form.plain
         var isQuiet = false

@@ -82,7 +82,7 @@ package struct ShellCommand: AsyncParsableCommand {
     private static let connectionOptions: Set<Substring> = [
         "--server", "--client-dir", "--ca", "--cert", "--key", "--key-password-file", "--auth",
         "--client-configuration", "--session-timeout", "--keytab", "--principal",
-        "--server-principal",
+        "--server-principal", "--sasl-user", "--sasl-password-file",
     ]
 
     private var timeoutMilliseconds: Int {
@@ -135,7 +135,7 @@ package struct ShellCommand: AsyncParsableCommand {
         settings.timeoutMilliseconds = timeoutMilliseconds
         settings.allowsReadOnly = readOnly
         settings.tls = try servers.encryption.tls()
-        settings.kerberos = try servers.kerberos.credential()
+        settings.sasl = try servers.sasl.login()
         settings.waitsForConnection = waitsForConnection
         settings.form = json ? .json : table ? .table : .plain
         settings.isInteractive = words.isEmpty

@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryCommandLine
 
 /// The shell's session, which prints its own state changes.
 @ShellActor
@@ -19,7 +20,7 @@ final class ShellSession {
         configuration.sessionTimeout = .milliseconds(Int64(shell.settings.timeoutMilliseconds))
         configuration.allowsReadOnly = shell.settings.allowsReadOnly
         configuration.tls = shell.settings.tls
-        configuration.kerberos = shell.settings.kerberos
+        configuration.use(shell.settings.sasl)
         configuration.credentials = shell.settings.credentials
         configuration.eventLoopGroup = ShellActor.eventLoops
         do throws(ClientError) {

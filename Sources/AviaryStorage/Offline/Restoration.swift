@@ -89,14 +89,19 @@ package struct Restoration: Sendable {
         _ snapshot: TreeSnapshot, epoch: Int64? = nil, epochsFrom source: borrowing Source,
         to target: inout Target
     ) throws(StorageError) -> [String] {
-        let name = FileNames.snapshot(snapshot.zxid)
-        var writer = SnapshotWriter<Target>(file: name, .none)
+        if let epoch { return try write(snapshot, starting: epoch, to: &target) }
+        var writer = SnapshotWriter<Target>(file: FileNames.snapshot(snapshot.zxid), .none)
         try writer.write(snapshot, to: &target)
-        guard let epoch else {
-            let epochs = try FileCopy.copyEpochs(from: source, to: &target)
-            try target.syncDirectory()
-            return epochs
-        }
+        let epochs = try FileCopy.copyEpochs(from: source, to: &target)
+        try target.syncDirectory()
+        return epochs
+    }
+
+    package static func write<Target: FileSystem & ~Copyable>(
+        _ snapshot: TreeSnapshot, starting epoch: Int64, to target: inout Target
+    ) throws(StorageError) -> [String] {
+        var writer = SnapshotWriter<Target>(file: FileNames.snapshot(snapshot.zxid), .none)
+        try writer.write(snapshot, to: &target)
         try EpochFiles.save(accepted: epoch, current: epoch, in: &target)
         // Start a new history, so that members with the old history can neither follow nor lead
         // this member. The nonce is derived from the digest, so all members that restore the same

@@ -11,10 +11,21 @@ package enum SelfContainedMark {
 
     private static let lead = "This directory holds everything up to 0x"
 
+    /// - Parameter remark: a second line, which earlier releases ignore.
     package static func write<Files: FileSystem & ~Copyable>(
-        upTo zxid: Zxid, in files: inout Files
+        upTo zxid: Zxid, remark: String? = nil, in files: inout Files
     ) throws(StorageError) {
-        try files.replace(name, with: "\(lead)\(zxid.hexadecimal)\n")
+        try files.replace(
+            name, with: "\(lead)\(zxid.hexadecimal)\n" + (remark.map { $0 + "\n" } ?? ""))
+    }
+
+    /// The second line; empty if there is none, and nil if there is no marker.
+    package static func remark<Files: FileSystem & ~Copyable>(
+        in files: borrowing Files
+    ) throws(StorageError) -> String? {
+        guard try exists(in: files) else { return nil }
+        let text = String(decoding: try files.read(name, at: 0, count: 1 << 10), as: UTF8.self)
+        return String(text.split(whereSeparator: \.isNewline).dropFirst().first ?? "")
     }
 
     /// - Throws: `missing` if the files end before the zxid in the marker.

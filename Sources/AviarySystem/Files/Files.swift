@@ -10,6 +10,8 @@ package struct FileStatus: Sendable {
     package let owner: UInt32
     package let group: UInt32
     package let isDirectory: Bool
+    /// The space that the file takes on its disk.
+    package let allocatedBytes: Int
 }
 
 package enum FileKind: Hashable {
@@ -35,7 +37,8 @@ package enum Files {
         }
         return FileStatus(
             inode: file.inode, size: Int(file.size), modified: file.modified, mode: file.mode,
-            owner: file.owner, group: file.group, isDirectory: file.is_directory != 0)
+            owner: file.owner, group: file.group, isDirectory: file.is_directory != 0,
+            allocatedBytes: Int(file.allocated))
     }
 
     /// The sorted names of a directory's entries; nil if the directory cannot be read.

@@ -138,7 +138,7 @@ package struct BenchCommand: AsyncParsableCommand {
             warmUpNanoseconds: warmUp.nanoseconds, nanoseconds: seconds.nanoseconds,
             connectTimeout: connectTimeout.map { .nanoseconds($0.nanoseconds) } ?? .seconds(10),
             waitsForStart: connectTimeout != nil, tls: try options.encryption.tls(),
-            kerberos: try options.kerberos.credential(),
+            sasl: try options.sasl.login(),
             credentials: options.credentials,
             sessionTimeout: options.namedSessionTimeout?.duration ?? .seconds(30))
     }

@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryCommandLine
 import AviaryCore
 import AviaryWire
 import Synchronization
@@ -112,7 +113,7 @@ extension BenchPlan {
         configuration.maximumQueuedBytes = .max
         configuration.maximumRequestBytes = .max
         configuration.tls = tls
-        configuration.kerberos = kerberos
+        configuration.use(sasl)
         return configuration
     }
 }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import AviaryClient
+import AviaryCommandLine
 import AviarySystem
 import AviaryWire
 
@@ -77,7 +78,7 @@ struct BenchPlan: Sendable {
     var waitsForStart: Bool
     /// The TLS settings; nil for plaintext connections.
     var tls: ClientTLS?
-    var kerberos: KerberosCredential?
+    var sasl = SASLLogin.anonymous
     var credentials: [AuthCredential] = []
     var sessionTimeout = Duration.seconds(30)
 

@@ -1,6 +1,9 @@
 import AviaryClient
 import AviaryConfiguration
+import AviarySystem
 import AviaryTLS
+import AviaryWire
+import Zab
 
 /// The certificates that the running servers report as loaded, for the servers in a directory
 /// created by `aviary init`.
@@ -19,6 +22,32 @@ struct Deployment {
         func loaded(_ side: EnsembleCA.Side) -> LoadedCertificates? {
             guard case .loaded(let answer) = self else { return nil }
             return LoadedCertificates(in: answer, prefix: side.keyPrefix)
+        }
+
+        /// The files in the server's folder that differ from those that it has loaded.
+        func pendingFiles(of server: String, in ensemble: SecuredEnsemble) throws -> [String] {
+            try ensemble.certificateFiles.filter { $0.holder == server }.flatMap { file in
+                try loaded(file.side).map { try pending(file, $0, ensemble) } ?? []
+            }
+        }
+
+        private func pending(
+            _ file: CertificateFile, _ loaded: LoadedCertificates, _ ensemble: SecuredEnsemble
+        ) throws -> [String] {
+            let folder = "\(ensemble.path)/\(file.holder)/"
+            let (trust, revocations) = (
+                folder + file.side.trustFile, folder + file.side.revocationFile
+            )
+            var settings = TLSSettings()
+            settings.keyStore = StoreFile(file.path)
+            settings.trustStore = StoreFile(trust)
+            settings.revocationFile = Files.exists(revocations) ? revocations : nil
+            let own = try TLSContext(settings, as: [.server]).loaded
+            return [
+                (file.path, own.certificate == loaded.certificate),
+                (trust, own.trusted == loaded.trusted),
+                (revocations, own.revocations == loaded.revocations),
+            ].filter { !$0.1 }.map(\.0)
         }
     }
 
@@ -70,13 +99,56 @@ struct Deployment {
         }
     }
 
+    /// One line for each server that uses other files than the directory has for it.
+    func differences(from ensemble: SecuredEnsemble) -> [String] {
+        reports.compactMap { server, report in
+            if case .refusesAdministrator = report {
+                return "\(server) refuses the administrator's certificate"
+            }
+            let files = (try? report.pendingFiles(of: server, in: ensemble)) ?? []
+            return files.isEmpty ? nil : "\(server) has not loaded \(files.joined(separator: ", "))"
+        }
+    }
+
     /// Throws if a server uses a newer CA than this directory has. Deploying files from such an
     /// outdated copy of the directory would lock everybody out.
-    func checkDirectoryIsCurrent(_ path: String) throws(UsageError) {
+    func checkDirectoryIsCurrent(_ ensemble: SecuredEnsemble) throws {
+        let path = ensemble.path
         for case (let server, .ahead(let issuer)) in reports {
             throw UsageError(
                 "\(server) has a certificate from \(issuer), which \(path) does not know; use the "
                     + "current copy of the directory")
+        }
+        // Only `conf` shows a rotation of the members' CA.
+        let known = try ensemble[.members].fingerprints()
+        for (server, report) in reports {
+            guard let loaded = report.loaded(.members),
+                !known.contains(where: loaded.trusted.contains)
+            else { continue }
+            throw UsageError(
+                "\(server) trusts none of the members' CAs in \(path); use the current copy of the directory"
+            )
+        }
+    }
+
+    /// Throws if the ensemble would have no quorum without these members.
+    func checkQuorum(without revoked: [SecuredServer]) throws(UsageError) {
+        for case (_, .loaded(let answer)) in reports {
+            let lines = answer.split(separator: "\n").filter { line in
+                ["server.", "group.", "weight."].contains(where: line.hasPrefix)
+            }
+            guard let members = try? EnsembleConfiguration(lines: lines, version: .zero) else {
+                continue
+            }
+            let lost = revoked.filter { server in
+                members.members.contains { $0.id.rawValue == server.id && !$0.isObserver }
+            }
+            let left = members.voters.filter { voter in !lost.contains { $0.id == voter.rawValue } }
+            if lost.isEmpty || members.verifier.isQuorum(left) { continue }
+            throw UsageError(
+                "the voters without \(lost.map(\.folder).joined(separator: ", ")) are not a quorum, so nothing was "
+                    + "revoked; remove them with aviary ensemble first, or renew them and revoke --replaced. "
+                    + "--offline skips this check")
         }
     }
 

@@ -34,6 +34,8 @@ struct EnsembleCA {
     private(set) var stage: Stage?
     /// The trusted CAs, oldest first.
     private(set) var trusted: [CertificateAuthority]
+    /// The archived CAs.
+    private var retired: [CertificateAuthority] = []
     private let folder: String
 
     var issuer: CertificateAuthority { trusted[stage == .issuing ? 1 : 0] }
@@ -59,6 +61,13 @@ struct EnsembleCA {
         if let path = stage.map(file) {
             trusted.append(try CertificateAuthority(certificateFile: path, keyFile: path))
         }
+        // An operator may have destroyed a retired key.
+        retired = (Files.names(in: folder) ?? []).filter { $0.hasPrefix("retired-\(side)-") }
+            .compactMap {
+                try? CertificateAuthority(
+                    certificateFile: "\(folder)/\($0)/\(side.trustFile)",
+                    keyFile: "\(folder)/\($0)/\(keyFile)")
+            }.filter { old in !trusted.contains { $0.name == old.name } }
     }
 
     private var keyFile: String { "\(side)-ca-key.pem" }
@@ -73,8 +82,10 @@ struct EnsembleCA {
     }
 
     func hasIssued(_ certificate: IssuedCertificate) -> Bool {
-        trusted.contains { $0.hasIssued(certificate) }
+        (trusted + retired).contains { $0.hasIssued(certificate) }
     }
+
+    func fingerprints() throws -> [String] { try (trusted + retired).map { try $0.fingerprint } }
 
     // MARK: Files for servers and clients
 
@@ -96,8 +107,15 @@ struct EnsembleCA {
         {
             throw TLSFileError(revocationPath, "\(error.problem); restore it from a server's copy")
         }
-        return try trusted.map { try $0.revocationList(after: previous, revoking: certificates) }
-            .joined()
+        // A retired CA's list closes connections from before its rotation.
+        let former = try retired.filter {
+            try certificates.contains(where: $0.hasIssued)
+                || stage != .retiring && previous.contains($0.revocationList(after: previous))
+        }
+        return try (trusted + former).map {
+            try $0.revocationList(after: previous, revoking: certificates)
+        }
+        .joined()
     }
 
     func hasRevoked(_ certificate: IssuedCertificate) throws -> Bool {

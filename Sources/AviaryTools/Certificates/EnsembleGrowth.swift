@@ -77,8 +77,7 @@ struct EnsembleGrowth {
                 && active.contains { $0.settings[key]?.lowercased() != value }
         }.map { "\($0)=\($1)" }
         report.connect += "," + names.servers.connectString
-        try FileText.replace(
-            "\(ensemble.path)/\(SecuredEnsemble.connectFile)", with: report.connect + "\n")
+        try ensemble.setConnectString(report.connect)
     }
 
     private static let membershipSettings: KeyValuePairs = [

@@ -17,12 +17,16 @@ enum FileText {
     ///
     /// - Parameter isSecret: only this user may read it.
     static func write(_ text: String, to path: String, isSecret: Bool) throws(StorageError) {
+        try write(Array(text.utf8), to: path, isSecret: isSecret)
+    }
+
+    static func write(_ bytes: [UInt8], to path: String, isSecret: Bool) throws(StorageError) {
         let file = try attempt("make \(path)") {
             try Descriptor.open(path, .createNew, permissions: isSecret ? 0o600 : 0o644)
         }
         defer { file.close() }
         try attempt("write \(path)") {
-            try file.write(Array(text.utf8))
+            try file.write(bytes)
             try file.sync()
         }
     }

@@ -4,7 +4,7 @@ import AviaryConfiguration
 import AviaryText
 import Zab
 
-package struct InitCommand: ParsableCommand {
+package struct InitCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "init",
         abstract:
@@ -92,6 +92,9 @@ package struct InitCommand: ParsableCommand {
     @Flag(help: "Close the root, and give each client a subtree. Recommended.")
     var closedRoot = false
 
+    @Flag(help: "Do not ask the servers whether this copy of the directory is current.")
+    var offline = false
+
     @Flag(help: "One JSON object for scripts.")
     var json = false
 
@@ -146,7 +149,10 @@ package struct InitCommand: ParsableCommand {
         return options.filter(\.1).map(\.0)
     }
 
-    func run() throws {
+    func run() async throws {
+        if SecuredEnsemble.exists(at: directory), servers != nil || !clientNames.isEmpty {
+            try await SecuredEnsemble.consultServers(of: directory, isOffline: offline)
+        }
         try SecuredEnsemble.runCommand { output in
             let report = try make()
             if json { output.json { report.write(to: &$0) } } else { report.print(to: output) }

@@ -89,30 +89,11 @@ struct ListCertificatesCommand: AsyncParsableCommand {
             case .unknown(let reason): reason
             }
         if let problem { return ServerRow(name: server, pending: nil, text: problem) }
-        let pending = try ensemble.certificateFiles.filter { $0.holder == server }.flatMap { file in
-            try report.loaded(file.side).map { try self.pending(file, $0, ensemble) } ?? []
-        }
+        let pending = try report.pendingFiles(of: server, in: ensemble)
         let text =
             pending.isEmpty
             ? "has loaded all its files" : "has not loaded \(pending.joined(separator: ", "))"
         return ServerRow(name: server, pending: pending, text: text)
-    }
-
-    private func pending(
-        _ file: CertificateFile, _ loaded: LoadedCertificates, _ ensemble: SecuredEnsemble
-    ) throws -> [String] {
-        let folder = "\(ensemble.path)/\(file.holder)/"
-        let (trust, revocations) = (folder + file.side.trustFile, folder + file.side.revocationFile)
-        var settings = TLSSettings()
-        settings.keyStore = StoreFile(file.path)
-        settings.trustStore = StoreFile(trust)
-        settings.revocationFile = Files.exists(revocations) ? revocations : nil
-        let own = try TLSContext(settings, as: [.server]).loaded
-        return [
-            (file.path, own.certificate == loaded.certificate),
-            (trust, own.trusted == loaded.trusted),
-            (revocations, own.revocations == loaded.revocations),
-        ].filter { !$0.1 }.map(\.0)
     }
 
     private func write(_ rows: [Row], _ servers: [ServerRow], to writer: inout JSONWriter) {

@@ -3,7 +3,7 @@ import AviaryCommandLine
 import AviaryTLS
 import AviaryText
 
-struct RenewCommand: ParsableCommand {
+struct RenewCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "renew",
         abstract: "Replace certificates before they expire.",
@@ -34,6 +34,9 @@ struct RenewCommand: ParsableCommand {
     @Flag(help: "Renew every certificate that is not revoked.")
     var all = false
 
+    @Flag(help: "Do not ask the servers whether this copy of the directory is current.")
+    var offline = false
+
     @Flag(help: "One JSON object for scripts.")
     var json = false
 
@@ -43,7 +46,8 @@ struct RenewCommand: ParsableCommand {
         if all && !names.isEmpty { throw ValidationError("Pass either names or --all.") }
     }
 
-    func run() throws {
+    func run() async throws {
+        try await SecuredEnsemble.consultServers(of: directory, isOffline: offline)
         try SecuredEnsemble.change(at: directory) { ensemble, output in
             let candidates =
                 names.isEmpty

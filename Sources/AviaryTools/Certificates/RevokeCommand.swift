@@ -3,7 +3,7 @@ import AviaryCommandLine
 import AviaryTLS
 import AviaryText
 
-struct RevokeCommand: ParsableCommand {
+struct RevokeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "revoke",
         abstract: "Revoke the certificates of a client or server, for example after a key leaked.",
@@ -37,6 +37,9 @@ struct RevokeCommand: ParsableCommand {
     @Option(help: "A PEM file with a certificate to revoke.", completion: .file())
     var file: String?
 
+    @Flag(help: "Do not ask the servers whether this copy of the directory is current.")
+    var offline = false
+
     @Flag(help: "One JSON object for scripts.")
     var json = false
 
@@ -46,10 +49,16 @@ struct RevokeCommand: ParsableCommand {
         }
     }
 
-    func run() throws {
+    func run() async throws {
+        let deployment = try await SecuredEnsemble.consultServers(of: directory, isOffline: offline)
         try SecuredEnsemble.change(at: directory) { ensemble, output in
             let revoked = try certificates(in: ensemble)
             let active = ensemble.certificateFiles.filter(\.isActive)
+            let members = try active.filter {
+                try $0.side == .members && revoked.contains($0.certificate())
+            }.map(\.holder)
+            try deployment.checkQuorum(
+                without: ensemble.servers().map(\.server).filter { members.contains($0.folder) })
             let paths = try ensemble.revoke(revoked)
             try ensemble.updateConnectString()
             let lockedOut = active.filter { !$0.isActive }
@@ -69,8 +78,8 @@ struct RevokeCommand: ParsableCommand {
         }
     }
 
-    /// The certificates to revoke. Certificates of a retired CA are omitted, since no server
-    /// accepts them.
+    /// The certificates to revoke. Those of a retired CA count too, since their connections may
+    /// still be open.
     private func certificates(in ensemble: SecuredEnsemble) throws -> [IssuedCertificate] {
         var found = try file.map { [try IssuedCertificate.first(in: $0)] } ?? []
         for own in try ensemble.certificateFiles(of: names) {
@@ -83,9 +92,9 @@ struct RevokeCommand: ParsableCommand {
         let subject = file ?? names.joined(separator: ", ")
         throw UsageError(
             replaced
-                ? "\(directory) has no record of an earlier certificate of \(subject) from its current CAs; "
+                ? "\(directory) has no record of an earlier certificate of \(subject); "
                     + "nothing was revoked"
-                : "\(subject) has no certificate from the current CAs of \(directory); nothing was revoked"
+                : "\(subject) has no certificate from the CAs of \(directory); nothing was revoked"
         )
     }
 

@@ -1,6 +1,5 @@
 import ArgumentParser
 import AviaryCommandLine
-import AviarySystem
 import AviaryTLS
 import AviaryText
 
@@ -50,15 +49,12 @@ struct RotateCACommand: AsyncParsableCommand {
     var json = false
 
     func run() async throws {
-        let deployment = try await SecuredEnsemble.open(directory).deployment(isOffline: offline)
+        let deployment = try await SecuredEnsemble.consultServers(
+            of: directory, isOffline: offline, isRotating: true)
         try SecuredEnsemble.change(at: directory) { ensemble, output in
             let sides = try sides(of: ensemble)
-            try deployment.checkDirectoryIsCurrent(directory)
             for side in sides { try checkOrder(side, ensemble) }
             for side in sides { try checkServers(side, ensemble, deployment) }
-            for warning in deployment.warnings {
-                writeToStandardError("aviary: \(warning); continuing without checking its files\n")
-            }
             let paths = try sides.flatMap { try takeStep($0, &ensemble) }
             if json {
                 return output.json { writer in

@@ -1,5 +1,4 @@
 import AviaryCommandLine
-import AviaryConfiguration
 import AviaryStorage
 import AviarySystem
 import AviaryTLS
@@ -20,7 +19,7 @@ extension SecuredEnsemble {
         do {
             return try SecuredEnsemble(existing: directory)
         } catch {
-            throw exit(for: error)
+            throw ToolExit.unusable(because: error)
         }
     }
 
@@ -50,19 +49,9 @@ extension SecuredEnsemble {
         do {
             try body(output)
         } catch {
-            throw exit(for: error)
+            throw ToolExit.unusable(because: error)
         }
         try output.finish()
-    }
-
-    private static func exit(for error: any Error) -> any Error {
-        switch error {
-        case let error as UsageError: ToolExit.unusable(error.reason)
-        case let error as StorageError: ToolExit.unusable(error.message)
-        case let error as TLSFileError: ToolExit.unusable(error.description)
-        case let error as ConfigurationError: ToolExit.unusable(error.description)
-        default: error
-        }
     }
 
     /// - Throws: an exit code, after printing the reason.
@@ -70,8 +59,32 @@ extension SecuredEnsemble {
         do {
             return isOffline ? Deployment() : try await Deployment(of: self)
         } catch {
-            throw Self.exit(for: error)
+            throw ToolExit.unusable(because: error)
         }
+    }
+
+    /// Checks with the running servers that a directory is not an outdated copy, and warns of those
+    /// that cannot tell.
+    ///
+    /// - Throws: an exit code, after printing the reason.
+    @discardableResult
+    static func consultServers(of directory: String, isOffline: Bool, isRotating: Bool = false)
+        async throws -> Deployment
+    {
+        let ensemble = try open(directory)
+        let deployment = try await ensemble.deployment(isOffline: isOffline)
+        try runCommand { _ in try deployment.checkDirectoryIsCurrent(ensemble) }
+        for warning in deployment.warnings {
+            writeToStandardError("aviary: \(warning); continuing without checking its files\n")
+        }
+        // A rotation has stricter checks of its own.
+        for difference in isRotating ? [] : deployment.differences(from: ensemble) {
+            writeToStandardError(
+                "aviary: warning: \(difference). Unless files remain to be copied, \(directory) is an outdated copy, "
+                    + "which knows no later certificates or revocations; then use the current one instead\n"
+            )
+        }
+        return deployment
     }
 
     /// Renews the certificates. All new certificates are issued before any file is changed.

@@ -154,7 +154,24 @@ struct SecuredEnsemble {
             }
         }
         if new.isEmpty || new == old { return }
-        try FileText.replace("\(path)/\(Self.connectFile)", with: new.joined(separator: ",") + "\n")
+        try setConnectString(new.joined(separator: ","))
+    }
+
+    /// Also updates each client's folder, which has to work when it is copied alone.
+    func setConnectString(_ servers: String) throws {
+        for client in clients {
+            let files = ["README.md", "client.properties"].map {
+                "\(path)/\(Self.folder(ofClient: client))/\($0)"
+            }
+            guard let old = try FileText.read(files[1])?.firstMatch(of: /-server (\S+)/)?.1 else {
+                continue
+            }
+            for file in files {
+                guard let text = try FileText.read(file) else { continue }
+                try FileText.replace(file, with: text.replacing(old, with: servers))
+            }
+        }
+        try FileText.replace("\(path)/\(Self.connectFile)", with: servers + "\n")
     }
 
     var clients: [String] {

@@ -88,7 +88,7 @@ struct ContainerSettings {
             &variables, jaasFile: jaasFile,
             digestAlgorithm: overrides[ContainerSecurity.algorithmKey])
         settings.merge(security.settings) { $1 }
-        lines = settings.sorted { $0.key < $1.key }.map(Self.line) + servers + extra
+        lines = settings.sorted { $0.key < $1.key }.map(ZooCfg.line) + servers + extra
         if security.settings[ContainerSecurity.superuserKey] != nil {
             lines.insert(Self.superuserComment, at: 0)
         }
@@ -124,6 +124,12 @@ struct ContainerSettings {
     ) throws -> [String] {
         let text = try variables.text("ZOO_SERVERS")
         if let text, text.contains("=") {
+            // The image for 3.4 has the client port in a variable of its own.
+            if !text.contains(";"), settings["clientPort"] == nil,
+                let port = try variables.text("ZOO_PORT"), Int(port) != nil
+            {
+                settings["clientPort"] = port
+            }
             return text.split(whereSeparator: \.isWhitespace).map(String.init)
         }
         if text == nil, !isBitnami, settings["clientPort"] == nil {
@@ -137,7 +143,7 @@ struct ContainerSettings {
             let parts = server.split(separator: "::")
             let id = parts.count > 1 ? parts.last.flatMap { Int($0) } : nil
             let address = id == nil ? server : parts.dropLast().joined(separator: "::")
-            return line("server.\(id ?? index + 1)", "\(address);\(port)")
+            return ZooCfg.line("server.\(id ?? index + 1)", "\(address);\(port)")
         }
     }
 
@@ -152,16 +158,10 @@ struct ContainerSettings {
             let name = name.hasSuffix("_FILE") ? String(name.dropLast("_FILE".count)) : name
             let key = name.dropFirst(prefix.count).replacing("_", with: ".")
             if let value = try variables.text(name) {
-                lines.append((name, line(String(key), value)))
+                lines.append((name, ZooCfg.line(String(key), value)))
             }
         }
         if let text = try variables.text("AVIARY_CONFIG") { lines.append(("AVIARY_CONFIG", text)) }
         return lines
-    }
-
-    /// Escapes the value, so that it cannot span lines.
-    private static func line(_ key: String, _ value: String) -> String {
-        let escapes: [Unicode.Scalar: String] = ["\\": "\\\\", "\n": "\\n", "\r": "\\r"]
-        return "\(key)=" + value.unicodeScalars.map { escapes[$0] ?? String($0) }.joined()
     }
 }

@@ -38,6 +38,9 @@ package struct ContainerSetup: ParsableArguments {
             "The Helm chart's ConfigMap, which lists the pods.", valueName: "directory"))
     var ensemble: String?
 
+    @Flag(help: "Do not start with an empty tree if there is data where another image keeps it.")
+    var checkOtherImages = false
+
     package init() {}
 
     /// - Returns: the arguments of `aviary server`.
@@ -80,6 +83,10 @@ package struct ContainerSetup: ParsableArguments {
         let text = isKept ? try FileText.read(config) ?? "" : settings.text
         let values = try ZooCfg.values(of: text, file: config)
         if isKept { try KeptConfiguration(path: config, text: text).reconcile(with: settings) }
+        if checkOtherImages {
+            try OtherImages.checkNoDataIsLeftOut(
+                dataDir: values["dataDir"] ?? paths.dataDir, logDir: values["dataLogDir"])
+        }
         // Check the id before writing `zoo.cfg`. If the id is rejected, a leftover file would
         // override the corrected variables at the next start.
         try writeID(ofPod: try pods?.own().id.description, variable: settings.serverID, values)

@@ -4,8 +4,6 @@ import AviaryCommandLine
 import AviaryConfiguration
 import AviaryDoctor
 import AviarySystem
-import AviaryWire
-import Zab
 
 struct ContainerStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -58,19 +56,11 @@ struct ContainerStatusCommand: AsyncParsableCommand {
         ) {
             path throws(TextFileError) in try readTextFile(path)
         }
-        var (host, port) = (settings.clientPortAddress, settings.clientPort)
-        if isSet("AVIARY_CA") || isSet("AVIARY_CERT"), settings.encryption.secureClientPort > 0 {
-            (host, port) = (
-                settings.encryption.secureClientPortAddress, settings.encryption.secureClientPort
-            )
-        }
-        guard port > 0 else {
+        let secure = isSet("AVIARY_CA") || isSet("AVIARY_CERT") ? settings.secureHost : nil
+        guard let host = secure ?? settings.plainHost else {
             throw ContainerError(
                 "\(file) has no plaintext port; set AVIARY_CA and AVIARY_CERT for the health check")
         }
-        let name = host.flatMap {
-            HostText.isWildcard(canonical: HostText.canonical($0)) ? nil : $0
-        }
-        return "\(Host(name: name ?? "localhost", port: port))"
+        return "\(host)"
     }
 }

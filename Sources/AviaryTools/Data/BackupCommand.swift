@@ -24,13 +24,15 @@ package struct BackupCommand: AsyncParsableCommand {
 
             From files, it copies the newest valid snapshot, the logs after it, and a member's epochs \
             and list of members. The server may keep running. --all copies every snapshot and log, so that earlier \
-            transactions can be restored, as far back as autopurge has kept them.
+            transactions can be restored, as far back as autopurge has kept them. Given a zoo.cfg, \
+            it asks the member whether it is in sync, records that, and warns if not.
 
             With OUT alone, it downloads a snapshot from an Aviary server's TLS client port. That \
             needs the superuser's certificate: in an ensemble from `aviary init`, the client admin.
 
             With --json there is one object: out, snapshots, logs (name, bytes), epochs, \
-            lastZxid, nodes, ephemerals, containers, ttls, dataBytes, sessions, digest, notes.
+            lastZxid, nodes, ephemerals, containers, ttls, dataBytes, sessions, digest, inSync (null if \
+            unknown), lastTime (if a log has it), notes.
 
             Examples:
               aviary backup /etc/aviary/zoo.cfg /backup/today
@@ -73,6 +75,7 @@ package struct BackupCommand: AsyncParsableCommand {
         var epochs: [String] = []
         var notes: [String] = []
         let tree: TreeSnapshot
+        let freshness: BackupFreshness?
     }
 
     private var out: String { paths[paths.count - 1] }
@@ -105,7 +108,9 @@ package struct BackupCommand: AsyncParsableCommand {
         let result: Result
         do {
             if let source {
-                result = try copy(source, to: target)
+                let directories = try ServerDirectories(source, logDir: logDir)
+                let state = try await BackupFreshness.state(of: directories)
+                result = try copy(directories, state, to: target)
             } else {
                 result = try await download(to: target)
             }
@@ -120,15 +125,17 @@ package struct BackupCommand: AsyncParsableCommand {
             }
             throw (error as? StorageError).map(ToolExit.because) ?? ToolExit.unusable("\(error)")
         }
+        result.freshness?.warn()
         let output = Output()
         if json { output.json { write(result, &$0) } } else { report(result, output) }
         try output.finish()
     }
 
-    private func copy(_ source: String, to target: NewDirectory) throws(StorageError) -> Result {
+    private func copy(
+        _ directories: ServerDirectories, _ state: BackupFreshness.State, to target: NewDirectory
+    ) throws(StorageError) -> Result {
         let progress = Progress()
         defer { progress.finish() }
-        let directories = try ServerDirectories(source, logDir: logDir)
         try directories.requireLog()
         let files = try Place.open(try directories.snapshots(), progress)
         let logs = try Place.open(try directories.logs(), progress)
@@ -140,7 +147,7 @@ package struct BackupCommand: AsyncParsableCommand {
             Clock.sleep(milliseconds: 50)
         }
         try SelfContainedMark.check(tree.lastProcessedZxid, in: files)
-        try SelfContainedMark.write(upTo: tree.lastProcessedZxid, in: &copy)
+        try SelfContainedMark.write(upTo: tree.lastProcessedZxid, remark: state.rawValue, in: &copy)
         var names = backup.epochs
         if let members = try FormerMembersFile(in: directories.outerDataDir).latest(with: files) {
             try members.save(to: &copy)
@@ -149,7 +156,9 @@ package struct BackupCommand: AsyncParsableCommand {
         return Result(
             snapshots: backup.snapshots.map { ($0.name, $0.byteCount) },
             logs: backup.logs.map { ($0.name, $0.byteCount) }, epochs: names,
-            notes: backup.notes, tree: tree.snapshot)
+            notes: backup.notes, tree: tree.snapshot,
+            freshness: try BackupFreshness(
+                last: tree.lastProcessedZxid, snapshots: copy, logs: copy))
     }
 
     private func download(to target: NewDirectory) async throws -> Result {
@@ -169,9 +178,13 @@ package struct BackupCommand: AsyncParsableCommand {
         if case .differs = recovery.digestVerdict(of: tree) {
             throw StorageError(.corrupt, "the snapshot's digest does not match; try another server")
         }
-        try SelfContainedMark.write(upTo: tree.lastProcessedZxid, in: &copy)
+        try SelfContainedMark.write(
+            upTo: tree.lastProcessedZxid, remark: BackupFreshness.State.inSync.rawValue, in: &copy)
         let size = try copy.list().first { $0.name == name }?.size ?? 0
-        return Result(snapshots: [(name, size)], notes: recovery.notes, tree: tree.snapshot)
+        return Result(
+            snapshots: [(name, size)], notes: recovery.notes, tree: tree.snapshot,
+            freshness: try BackupFreshness(
+                last: tree.lastProcessedZxid, snapshots: copy, logs: copy))
     }
 
     /// Creates the backup's directory. A backup contains every node regardless of its ACL, so only
@@ -200,6 +213,7 @@ package struct BackupCommand: AsyncParsableCommand {
         output.line("  last zxid  \(result.tree.zxid)")
         output.line("  tree       \(TreePrinter.words(TreeSummary(result.tree)))")
         output.line("  sessions   \(result.tree.sessions.count)")
+        if let freshness = result.freshness { output.line(freshness.line) }
         for note in result.notes { output.line("  note       \(note)") }
     }
 
@@ -213,6 +227,7 @@ package struct BackupCommand: AsyncParsableCommand {
         json.add(TreeSummary(result.tree))
         json.add("sessions", result.tree.sessions.count)
         json.add("digest", hexadecimal: result.tree.digest)
+        result.freshness?.write(to: &json)
         json.add("notes", result.notes)
         json.endObject()
     }

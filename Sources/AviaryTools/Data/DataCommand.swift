@@ -28,7 +28,7 @@ struct VerifyDataCommand: ParsableCommand {
 
             With --json there is one object: starts, directory, and either snapshot, logs (name, \
             transactions), lastZxid, nodes, ephemerals, containers, ttls, dataBytes, sessions, \
-            digest, repairs, notes and a member's members, or message, file, offset.
+            digest, repairs, notes, a member's members, a backup's inSync and lastTime, or message, file, offset.
 
             Examples:
               aviary data verify /var/lib/aviary
@@ -65,7 +65,10 @@ struct VerifyDataCommand: ParsableCommand {
             progress.finish()
             let notes =
                 try notes(on: start.member, files) + notes(start.member == nil ? epoch : nil, tree)
-            report(start, tree.snapshot, notes: notes, output)
+            let freshness = try BackupFreshness(
+                last: tree.lastProcessedZxid, snapshots: files, logs: logs)
+            freshness?.warn()
+            report(start, tree.snapshot, freshness, notes: notes, output)
         } catch {
             progress.finish()
             if error.code == .failed || error.code == .inUse || !json {
@@ -124,7 +127,8 @@ struct VerifyDataCommand: ParsableCommand {
     }
 
     private func report(
-        _ start: StartupDryRun, _ snapshot: TreeSnapshot, notes: [String], _ output: Output
+        _ start: StartupDryRun, _ snapshot: TreeSnapshot, _ freshness: BackupFreshness?,
+        notes: [String], _ output: Output
     ) {
         let (recovery, members) = (start.recovery, start.member?.membership.committed.ids)
         let summary = TreeSummary(snapshot)
@@ -134,6 +138,7 @@ struct VerifyDataCommand: ParsableCommand {
                 json.beginObject()
                 json.add("starts", true)
                 write(recovery, snapshot, summary, notes, &json)
+                freshness?.write(to: &json)
                 if let members { json.add("members", members) }
                 json.endObject()
             }
@@ -150,6 +155,7 @@ struct VerifyDataCommand: ParsableCommand {
         output.line("  sessions   \(snapshot.sessions.count)")
         output.line("  digest     0x\(String(snapshot.digest, radix: 16))")
         if let members { output.line("  members    \(members.listed)") }
+        if let freshness { output.line(freshness.line) }
         for repair in recovery.repairs { output.line("  first      \(repair.order)") }
         for note in notes { output.line("  note       \(note)") }
     }

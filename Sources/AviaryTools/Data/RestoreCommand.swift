@@ -36,7 +36,7 @@ package struct RestoreCommand: ParsableCommand {
 
             With --json there is one object: directory, written, snapshot (what it began with), \
             replayed, lastZxid, lastTime (if a log has it), toTime (as it was understood), epoch (null with --keep-zxid), nodes, ephemerals, containers, ttls, \
-            dataBytes, sessions, digest, droppedSessions, droppedEphemerals, epochs, notes, and members if known.
+            dataBytes, sessions, digest, droppedSessions, droppedEphemerals, epochs, inSync, notes, and members if known.
 
             Examples:
               aviary restore /backup/2026-11-21 /var/lib/aviary
@@ -89,9 +89,6 @@ package struct RestoreCommand: ParsableCommand {
     @Flag(help: "Print one JSON object.")
     var json = false
 
-    /// The entries that any directory may have and still count as empty.
-    private static let allowedNames = [FormerMembers.name, "initialize", "lost+found"]
-
     func validate() throws {
         if forgetMembers && keepZxid {
             throw ValidationError(
@@ -124,7 +121,7 @@ package struct RestoreCommand: ParsableCommand {
         defer { progress.finish() }
         point.mentionAmbiguities()
         do throws(StorageError) {
-            let server = try emptyTarget()
+            let server = try RestoredDirectory.emptyTarget(newDir)
             let target = RestoredDirectory(dataDir: server.dataDir)
             let source = try ServerDirectories(backup, logDir: point.logDir)
             try source.requireLog()
@@ -146,9 +143,10 @@ package struct RestoreCommand: ParsableCommand {
                 : try target.write(
                     tree, epoch: epoch, epochsFrom: files, clearDirectory: members.carryOut)
             progress.finish()
-            report(
-                Result(restoration, tree.snapshot, last, time, epoch, members, epochFiles: epochs),
-                output)
+            var result = Result(
+                restoration, tree.snapshot, last, time, epoch, members, epochFiles: epochs)
+            result.freshness = try BackupFreshness(last: last, snapshots: files, logs: logs)
+            report(result, output)
         } catch {
             progress.finish()
             throw ToolExit.because(error)
@@ -171,33 +169,6 @@ package struct RestoreCommand: ParsableCommand {
         return members
     }
 
-    /// Checks that the target has no data. That includes its dataLogDir, because leftover logs
-    /// would not match the restored state.
-    private func emptyTarget() throws(StorageError) -> ServerDirectories {
-        let target = try ServerDirectories(newDir, logDir: nil)
-        let inner = Recovery.versionDirectory
-        // A server's dataDir has other files beside the data, such as its record of revocations.
-        let names = Files.names(in: target.dataDir) ?? []
-        let isDataDir =
-            target.configuration != nil || names.contains("myid") || names.contains(inner)
-        let allowed =
-            isDataDir
-            ? names.filter { !$0.hasPrefix("log.") && !$0.hasPrefix("snapshot.") }
-            : Self.allowedNames + SetAside.names(in: target.dataDir)
-        let advice = "name a new directory, or run `aviary data set-aside \(newDir)`"
-        for directory in [target.dataDir, target.logDir] {
-            guard let found = NewDirectory.whatIsIn("\(directory)/\(inner)") else { continue }
-            throw StorageError(
-                .failed,
-                "\(directory) already holds data (\(found)), perhaps from an earlier restore; \(advice)"
-            )
-        }
-        if let found = NewDirectory.whatIsIn(target.dataDir, besides: allowed) {
-            throw StorageError(.failed, "\(target.dataDir) is not empty (\(found)); \(advice)")
-        }
-        return target
-    }
-
     // MARK: Output
 
     private struct Result {
@@ -212,6 +183,7 @@ package struct RestoreCommand: ParsableCommand {
         let epochFiles: [String]
         let summary: TreeSummary
         let notes: [String]
+        var freshness: BackupFreshness?
 
         init(
             _ restoration: Restoration, _ snapshot: TreeSnapshot, _ last: Zxid, _ time: Timestamp?,
@@ -259,6 +231,7 @@ package struct RestoreCommand: ParsableCommand {
         if result.epoch == nil {
             for name in result.epochFiles { output.line("  copied     \(name)") }
         }
+        if let freshness = result.freshness { output.line(freshness.line) }
         for note in result.notes { output.line("  note       \(note)") }
     }
 
@@ -279,6 +252,7 @@ package struct RestoreCommand: ParsableCommand {
         json.add("droppedSessions", restoration.droppedSessions)
         json.add("droppedEphemerals", restoration.droppedEphemerals)
         json.add("epochs", result.epochFiles)
+        result.freshness?.write(to: &json, withTime: false)
         json.add("notes", result.notes)
         if let members = result.members.members { json.add("members", members.ids) }
         json.endObject()

@@ -48,8 +48,8 @@ struct RestorePoint: ParsableArguments {
         }
     }
 
-    /// Warns on standard error if `--to-time` is later than the backup, or in the future, because
-    /// the restored state may then be older than requested.
+    /// Warns on standard error if `--to-time` is later than the backup, or the backup's member was
+    /// not in sync, because the restored state may then be older than requested.
     ///
     /// - Parameters:
     ///   - last: the last transaction up to that time.
@@ -58,13 +58,15 @@ struct RestorePoint: ParsableArguments {
         reached last: Zxid, snapshots: borrowing Source, logs: borrowing Source,
         in directory: String
     ) throws(StorageError) {
+        guard (try? SelfContainedMark.check(last, in: snapshots)) != nil else { return }
+        try BackupFreshness(last: last, snapshots: snapshots, logs: logs)?.warn(
+            restoring: toTime?.milliseconds)
         guard let asked = toTime?.milliseconds else { return }
         // A backup writes its marker file last, so the marker's modification time is the time of
         // the backup. A server removes the marker, so files without one are treated as current.
         let taken = (try? Files.status(of: "\(directory)/\(SelfContainedMark.name)"))?.modified
         let end = ((taken ?? Clock.now.wallMilliseconds / 1000) + 1) * 1000
-        let isAtEnd = (try? SelfContainedMark.check(last, in: snapshots)) != nil
-        guard isAtEnd, asked > end else { return }
+        guard asked > end else { return }
         let reached = try LogCursor.time(of: last, in: logs)
         guard asked > reached?.milliseconds ?? end else { return }
         let reason = taken == nil ? "is in the future" : "is after the backup was taken"

@@ -86,14 +86,16 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
         } catch let refusal as WriteDryRun.Refusal {
             let advice =
                 refusal.cause?.refusal == .noAuth
-                ? "; run the command again as the superuser, with --client-dir or --auth" : ""
+                ? "; run the command again as the superuser, with --client-dir or --auth, or --sasl-user"
+                : ""
             throw ToolExit.unusable("\(refusal.problem); nothing was restored\(advice)")
         } catch let error as ClientError
             where [.noAuth, .sessionClosedRequireAuth].contains(error.refusal)
             || error.code == .authenticationFailed
         {
             throw ToolExit.unusable(
-                "\(error); run the command again as the superuser, with --client-dir or --auth")
+                "\(error); run the command again as the superuser, with --client-dir or --auth, or --sasl-user"
+            )
         } catch {
             throw ToolExit.unusable("\(error)")
         }

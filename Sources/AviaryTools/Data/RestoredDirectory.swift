@@ -15,6 +15,36 @@ struct RestoredDirectory {
         dataDir = String(snapshots.dropLast(Recovery.versionDirectory.count + 1))
     }
 
+    /// The entries that any directory may have and still count as empty.
+    private static let allowedNames = [FormerMembers.name, "initialize", "lost+found"]
+
+    /// Checks that the target has no data. That includes its dataLogDir, because leftover logs
+    /// would not match the restored state.
+    static func emptyTarget(_ newDir: String) throws(StorageError) -> ServerDirectories {
+        let target = try ServerDirectories(newDir, logDir: nil)
+        let inner = Recovery.versionDirectory
+        // A server's dataDir has other files beside the data, such as its record of revocations.
+        let names = Files.names(in: target.dataDir) ?? []
+        let isDataDir =
+            target.configuration != nil || names.contains("myid") || names.contains(inner)
+        let allowed =
+            isDataDir
+            ? names.filter { !$0.hasPrefix("log.") && !$0.hasPrefix("snapshot.") }
+            : Self.allowedNames + SetAside.names(in: target.dataDir)
+        let advice = "name a new directory, or run `aviary data set-aside \(newDir)`"
+        for directory in [target.dataDir, target.logDir] {
+            guard let found = NewDirectory.whatIsIn("\(directory)/\(inner)") else { continue }
+            throw StorageError(
+                .failed,
+                "\(directory) already holds data (\(found)), perhaps from an earlier restore; \(advice)"
+            )
+        }
+        if let found = NewDirectory.whatIsIn(target.dataDir, besides: allowed) {
+            throw StorageError(.failed, "\(target.dataDir) is not empty (\(found)); \(advice)")
+        }
+        return target
+    }
+
     /// Chooses an epoch higher than any that clients may have seen, in the restore source or in
     /// this directory's set-aside data.
     func chooseEpoch(
@@ -37,12 +67,24 @@ struct RestoredDirectory {
         _ tree: borrowing DataTree, epoch: Int64?, epochsFrom files: borrowing ServerFiles,
         clearDirectory: () throws(StorageError) -> Void = {}
     ) throws(StorageError) -> [String] {
+        try write(tree) { copy throws(StorageError) in
+            try Restoration.write(tree.snapshot, epoch: epoch, epochsFrom: files, to: &copy)
+        } accept: { _ throws(StorageError) in
+            try clearDirectory()
+        }
+    }
+
+    /// - Parameter accept: gets the tree that was read back from the new files, before they are
+    ///   renamed into place.
+    func write(
+        _ tree: borrowing DataTree, store: (inout PosixFiles) throws(StorageError) -> [String],
+        accept: (borrowing DataTree) throws(StorageError) -> Void
+    ) throws(StorageError) -> [String] {
         let target = NewDirectory("\(dataDir)/\(Recovery.versionDirectory)")
         let owner = Owner(of: target.path)
         do throws(StorageError) {
             var copy = try PosixFiles(directory: target.temporaryPath)
-            let epochs = try Restoration.write(
-                tree.snapshot, epoch: epoch, epochsFrom: files, to: &copy)
+            let epochs = try store(&copy)
             try SelfContainedMark.write(upTo: tree.lastProcessedZxid, in: &copy)
             var recovery = Recovery(.tools)
             let written = try recovery.dryRun(snapshots: copy, logs: copy)
@@ -53,7 +95,7 @@ struct RestoredDirectory {
             let paths = try copy.list().map { "\(target.temporaryPath)/\($0.name)" }
             try owner.take(paths + [target.temporaryPath] + owner.missing.dropFirst())
             if owner.missing.isEmpty { try owner.copyMode(to: target.temporaryPath) }
-            try clearDirectory()
+            try accept(written)
             try target.complete()
             return epochs
         } catch {

@@ -167,7 +167,8 @@ struct EnsembleClient: Sendable {
             case .noAuth:
                 throw Failure(
                     description: "only the administrator may change members; pass the admin "
-                        + "certificate with --cert, or the superuser's login with --auth")
+                        + "certificate with --cert, or the superuser's login with --auth or --sasl-user"
+                )
             default: throw error
             }
         }

@@ -90,7 +90,7 @@ struct HoldingRun: Sendable {
     }
 
     private func run(_ job: Job, _ zk: ZooKeeper) async throws -> Int32 {
-        let hasLogin = !zk.configuration.credentials.isEmpty || zk.configuration.kerberos != nil
+        let hasLogin = zk.configuration.hasLogin
         return try await withTaskCancellationHandler {
             try await hold(zk, LockOptions(acl: hasLogin ? inheritedACL(zk) : ACL.clientDefault)) {
                 grant in
@@ -165,7 +165,7 @@ struct HoldingRun: Sendable {
             )
         case let error as ClientError where error.refusal == .noAuth:
             (message, status) = (
-                "the ACL of \(path.shown) or of its parent does not allow it; log in with --auth or AVIARY_AUTH",
+                "the ACL of \(path.shown) or of its parent does not allow it; log in with --auth or AVIARY_AUTH, or with --sasl-user",
                 Status.lost
             )
         case let error as ClientError: (message, status) = (error.message, Status.lost)

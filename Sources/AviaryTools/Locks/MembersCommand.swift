@@ -45,7 +45,7 @@ package struct MembersCommand: AsyncParsableCommand {
             }
         } catch let error as ClientError where error.refusal == .noAuth {
             throw ToolExit.unusable(
-                "the ACL of \(Path(path).shown) does not allow it; log in with --auth or AVIARY_AUTH"
+                "the ACL of \(Path(path).shown) does not allow it; log in with --auth or AVIARY_AUTH, or with --sasl-user"
             )
         } catch {
             throw ToolExit.unusable("\(error)")

@@ -27,7 +27,7 @@ struct ServerProbe: Sendable {
         }
         var client = ClientConfiguration()
         client.tls = try options.encryption.tls()
-        client.kerberos = try options.kerberos.credential()
+        client.use(try options.sasl.login())
         client.credentials = options.credentials
         client.requestTimeout = Self.sessionLimit
         self.client = client
@@ -42,7 +42,7 @@ struct ServerProbe: Sendable {
     }
 
     var isEncrypted: Bool { client.tls != nil }
-    var hasLogin: Bool { !client.credentials.isEmpty || client.kerberos != nil }
+    var hasLogin: Bool { client.hasLogin }
 
     /// Whether a server is reachable, and its answer to `srvr`, which every server allows.
     func status(of endpoint: MemberLocator.Endpoint) async -> MemberFacts {

@@ -29,6 +29,7 @@ struct aviary_file {
     unsigned group;
     int is_regular;
     int is_directory;
+    long long allocated;
 };
 
 /// Looks at a file in a directory (AT_FDCWD: the working directory). Returns 0, or -1 and sets errno.

@@ -53,7 +53,10 @@ struct CheckConfigCommand: ParsableCommand {
             throw unusable(error.description)
         }
         do throws(LaunchError) {
-            try Server.checkLogins(configuration)
+            try Server.checkLogins(configuration) {
+                warnings.append(
+                    .init(adviceOn: "SASL:", in: source.zooCfg ?? "default settings", $0))
+            }
             if let note = try configuration.adoptStoredMembers() { warnings.append(note) }
         } catch {
             throw unusable(error.message)

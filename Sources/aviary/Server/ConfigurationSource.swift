@@ -21,6 +21,10 @@ struct ConfigurationSource: ParsableArguments {
             valueName: "directory"), completion: .directory)
     var envDir: String?
 
+    /// For the image's entry point, which supports the directories of two other images.
+    @Option(help: .private)
+    var otherEnvDir: String?
+
     func read() throws(ConfigurationError) -> (ServerConfiguration, [ConfigurationWarning]) {
         let text: String
         do throws(TextFileError) {
@@ -34,13 +38,18 @@ struct ConfigurationSource: ParsableArguments {
         var options: [(option: String, key: String, value: String)] = []
         if let port { options.append(("--port", "clientPort", "\(port)")) }
         if let dataDir { options.append(("--data-dir", "dataDir", dataDir)) }
-        let flags = try JVMFlags(
+        var flags = try JVMFlags(
             in: envDir ?? zooCfg.map(JVMFlags.directory(of:)), environment: { Environment[$0] })
+        if let otherEnvDir { flags.include(otherEnvDir) }
         var (configuration, warnings) = try ZooCfg.parse(
             text, file: zooCfg ?? "default settings", flags: flags,
             options: options, exists: Files.exists,
             readFile: { path throws(TextFileError) in try readTextFile(path) })
         configuration.file = zooCfg
+        if let doubt = flags.doubt {
+            guard configuration.wasServedByAviary else { throw doubt }
+            warnings.append(ConfigurationWarning(tolerating: doubt))
+        }
         return (configuration, warnings)
     }
 }

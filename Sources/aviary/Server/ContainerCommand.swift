@@ -32,6 +32,6 @@ struct ContainerStartCommand: AsyncParsableCommand {
     func run() async throws {
         // If an option is given twice, the last value wins.
         let arguments = try setup.prepare() + serverOptions
-        try await ServerCommand.parse(arguments).run(agent: setup.agent())
+        try await ServerCommand.parse(arguments).run(agent: setup.agent(), isContainer: true)
     }
 }

@@ -39,7 +39,7 @@ struct ServerCommand: AsyncParsableCommand {
 
     func run() async throws { try await run(agent: nil) }
 
-    func run(agent: PodAgent?) async throws {
+    func run(agent: PodAgent?, isContainer: Bool = false) async throws {
         if keys {
             for line in ZooCfg.keys { writeToStandardOutput(line + "\n") }
             return
@@ -66,10 +66,15 @@ struct ServerCommand: AsyncParsableCommand {
         } catch {
             throw end(because: error.description, exitCode: 2)
         }
+        let port =
+            configuration.clientPort >= 0
+            ? configuration.clientPort : configuration.encryption.secureClientPort
         do throws(LaunchError) {
             try await Launcher.run(configuration, agent: agent, logger: logger) {
                 writeToStandardOutput($0 + "\n")
                 hasNamedBuild.store(true, ordering: .relaxed)
+                // Tests with Testcontainers wait for these words of Apache's.
+                if isContainer { logger.info("finished binding to port \(port)") }
             }
         } catch {
             throw end(because: error.message, exitCode: error.exitCode)

@@ -26,6 +26,11 @@ class DirectoryCase(InitCase):
         self.ends(0, 'init', 'orders', '--servers', THREE, '--clients', 'app,jobs', '--closed-root')
         self.orders = self.folder / 'orders'
 
+    def run_tool(self, *words):
+        """The servers do not exist, so no command asks them."""
+        asks = words[0] == 'init' or words[1] in ('renew', 'revoke')
+        return super().run_tool(*words, *['--offline'] * asks)
+
     def files(self):
         return {path: path.read_bytes() for path in self.orders.rglob('*') if path.is_file()}
 
@@ -180,9 +185,23 @@ class Deploying(InitCase):
             self.assertEqual([], self.pending())
             self.assertEqual('', self.step(0, step))
         self.assertIn('use the current copy', self.step(2, 'add', 'stale'))
+        for words in ('certificates renew stale app', 'certificates revoke stale app', 'init stale --clients new'):
+            run = self.run_tool(*words.split())
+            self.assertEqual((2, True), (run.returncode, 'use the current copy' in run.stderr), words)
         self.server.kill()
         self.server.wait()
         self.assertIn('localhost cannot be reached', self.step(0, 'add'))
+
+    @needs_kazoo
+    def test_a_revocation_closes_a_connection_from_before_a_rotation(self):
+        revoked, other = self.kazoo(self.orders, 'jobs'), self.kazoo(self.orders, 'app')
+        for step in ('add', 'reissue', 'retire'):
+            self.ends(0, 'certificates', 'rotate-ca', 'orders', step, '--offline')
+        for client in ('jobs', 'admin'):
+            self.ends(0, 'certificates', 'revoke', 'orders', client, '--offline')
+        self.copy(self.orders)
+        harness.wait_until(lambda: not revoked.connected, 60, 'that the connection is closed')
+        self.assertTrue(other.exists('/'))
 
     def test_a_server_that_refuses_the_new_administrator_is_behind(self):
         for step in ('add', 'reissue'):
@@ -195,7 +214,8 @@ class Deploying(InitCase):
         self.assertEqual(['clients-crl.pem'], self.pending())
         self.copy(self.orders)
         self.restart()
-        self.ends(0, 'certificates', 'revoke', 'stale', 'jobs')
+        run = self.run_tool('certificates', 'revoke', 'stale', 'jobs')
+        self.assertEqual((0, True), (run.returncode, 'an outdated copy' in run.stderr), run.stderr)
         self.copy(self.stale)
         harness.wait_until(lambda: 'lacks 1 of the earlier' in (self.folder / 'remote.log').read_text(), 60, 'a reload')
         address = (self.orders / 'clients/servers.txt').read_text().strip()
@@ -209,6 +229,36 @@ class Deploying(InitCase):
     def test_the_check_of_a_directory_reads_its_own_files(self):
         self.ends(0, 'init', 'others', '--servers', THREE, '--at', '/nonexistent/aviary', '--data-dir', '/nonexistent')
         self.findings('others', code=0)
+
+
+class RunningEnsemble(InitCase):
+
+    def setUp(self):
+        super().setUp()
+        self.orders = self.init('--servers', 'localhost,localhost,localhost')
+        self.configurations = sorted(self.orders.glob('*/zoo.cfg'))
+        self.servers = [self.serve(each) for each in self.configurations]
+        self.wait_until_serving(*self.configurations)
+
+    def test_a_revocation_leaves_a_quorum(self):
+        names = [each.parent.name for each in self.configurations]
+        self.assertIn('not a quorum', self.run_tool('certificates', 'revoke', 'orders', *names[1:]).stderr)
+        self.ends(0, 'certificates', 'revoke', 'orders', names[2])
+        servers = (self.orders / 'clients/servers.txt').read_text()
+        self.assertIn(f'-server {servers}', (self.orders / 'clients/admin/client.properties').read_text())
+
+    def test_a_backup_records_whether_its_member_was_in_sync(self):
+        member = self.configurations[0]
+        self.ends(0, 'shell', '--client-dir', 'orders/clients/admin', 'create', '/node')
+        self.assertIs(True, self.value('backup', member, 'current')['inSync'])
+        self.assertIsNone(self.value('backup', member.parent / 'data', 'unknown')['inSync'])
+        for server in self.servers[1:]:
+            server.kill()
+        harness.wait_until(lambda: 'Mode' not in self.says(member, 'srvr'), 60, 'that the member stops serving')
+        for words in (('backup', member, 'old'), ('data', 'verify', 'old'), ('restore', 'old', 'restored')):
+            run = self.run_tool(*words)
+            self.assertEqual(0, run.returncode, run.stderr)
+            self.assertRegex(run.stderr, r'was not in sync.* of 20\d\d-')
 
 
 @only_in_full

@@ -119,6 +119,32 @@ class Image(unittest.TestCase):
         self.assertEqual(SASL_REQUIRED, rawclient.RawClient(("127.0.0.1", 2181)).create("/node").error)
         self.assertNotRegex(container.log.read_text(), "hush|ZOOKEEPER_PORT")
 
+    def test_shell_files_in_bitnamis_directory_protect_a_generated_configuration(self):
+        conf = self.volume("/opt/bitnami/zookeeper/conf")
+        (conf / "zookeeper-env.sh").write_text("JVMFLAGS=-Dzookeeper.sessionRequireClientSASLAuth=true\n")
+        container = self.start(files={"/opt/bitnami/zookeeper/conf": conf}, ZOO_ENABLE_AUTH="yes",
+                               ZOO_SERVER_USERS="app", ZOO_SERVER_PASSWORDS="apples", ZOO_CLIENT_USER="app",
+                               ZOO_CLIENT_PASSWORD="apples")
+        self.serving(container)
+        self.assertEqual(SASL_REQUIRED, rawclient.RawClient(("127.0.0.1", 2181)).create("/node").error)
+        self.assertEqual(0, container.execute("zkCli.sh", "create", "/node").returncode)
+        self.assertIn("binding to port", container.log.read_text())
+
+    def test_a_server_does_not_start_empty_beside_another_images_data(self):
+        other = {"ZOO_DATA_DIR": "/var/lib/zookeeper/data", "ZOO_DATA_LOG_DIR": "/var/lib/zookeeper/log"}
+        volumes = ("/data", "/datalog", *other.values())
+        container = self.start(volumes=volumes, **other)
+        self.serving(container)
+        container.execute("zkCli.sh", "create", "/brokers")
+        container.kill()
+        for variables in ({}, {"ZOO_DATA_DIR": other["ZOO_DATA_DIR"]}):
+            container = self.start(volumes=volumes, **variables)
+            self.assertEqual(2, container.process.wait(30))
+            self.assertIn(" and ".join(map("=".join, other.items())), container.log.read_text())
+        container = self.start(volumes=volumes, **other)
+        self.serving(container)
+        self.assertEqual(0, container.execute("zkCli.sh", "stat", "/brokers").returncode)
+
     def test_an_unlisted_id_is_not_stored(self):
         servers = "server.1=localhost:2888:3888;2181 server.2=localhost:2889:3889;2182"
         container = self.start(ZOO_MY_ID="11", ZOO_SERVERS=servers)

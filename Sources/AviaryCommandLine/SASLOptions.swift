@@ -1,11 +1,24 @@
 import ArgumentParser
-package import AviaryClient
+import AviaryClient
 import AviaryConfiguration
 import AviarySystem
 
-/// The Kerberos options of every command that opens a session. Without them, the JAAS section that
+/// The SASL options of every command that opens a session. Without them, the JAAS section that
 /// `CLIENT_JVMFLAGS` names applies, as in zkCli.sh.
-package struct KerberosOptions: ParsableArguments {
+package struct SASLOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Log in with SASL DIGEST-MD5 as this user. Defaults to AVIARY_SASL_USER.",
+            valueName: "name"))
+    var saslUser: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "A file with that user's password. Defaults to the password in AVIARY_SASL_PASSWORD.",
+            valueName: "file"),
+        completion: .file())
+    var saslPasswordFile: String?
+
     @Flag(name: .customLong("kerberos"), help: "Log in with the Kerberos tickets of kinit.")
     var usesTicketCache = false
 
@@ -27,11 +40,29 @@ package struct KerberosOptions: ParsableArguments {
 
     package init() {}
 
-    /// The Kerberos credential; nil if the command does not use Kerberos.
+    /// Options override Aviary's variables, those the JAAS section, and that the image's variables.
     ///
     /// - Throws: an exit code, after printing the reason, if a file cannot be used.
-    package func credential() throws -> KerberosCredential? {
+    package func login() throws -> SASLLogin {
+        let asksForKerberos = usesTicketCache || keytab ?? principal ?? serverPrincipal != nil
+        if asksForKerberos, saslUser ?? saslPasswordFile != nil {
+            throw ToolExit.unusable("log in either with Kerberos or with --sasl-user")
+        }
+        if !asksForKerberos,
+            let named = try SASLCredential(user: saslUser, passwordFile: saslPasswordFile)
+        {
+            return SASLLogin(password: named)
+        }
         let properties = KerberosLogin.properties(from: [ClientProperties.variable])
+        if let kerberos = try credential(properties) { return SASLLogin(kerberos: kerberos) }
+        if properties["zookeeper.sasl.client"]?.lowercased() == "false" { return SASLLogin() }
+        var inherited = SASLCredential(jaasOf: properties) ?? SASLCredential.ofImage()
+        // These sources may be meant for another ensemble.
+        inherited?.isOptional = true
+        return SASLLogin(password: inherited)
+    }
+
+    private func credential(_ properties: [String: String]) throws -> KerberosCredential? {
         guard var credential = try login(properties) else { return nil }
         let service = properties["zookeeper.sasl.client.username"] ?? "zookeeper"
         let realm = properties["zookeeper.server.realm"].map { "@\($0)" } ?? ""

@@ -1,29 +1,35 @@
 import AviarySystem
 
 /// The input file of an import, which is read line by line in several passes.
-final class ExportFile {
-    struct Line {
-        let number: Int
-        let bytes: ArraySlice<UInt8>
+package final class ExportFile<Failure: Error> {
+    package struct Line {
+        package let number: Int
+        package let bytes: ArraySlice<UInt8>
     }
 
-    /// Enough for the largest value, even if every byte is escaped and repeated in base64.
-    private static let maximumLineByteCount = 16 << 20
-    private static let pieceByteCount = 256 << 10
+    private let maximumLineByteCount: Int
+    private static var pieceByteCount: Int { 256 << 10 }
 
-    let name: String
+    package let name: String
+    private let failure: (String) -> Failure
     private let descriptor: Descriptor
     private var buffer: [UInt8] = []
     /// Where the next line starts in `buffer`.
     private var start = 0
     private var lineNumber = 0
 
-    init(_ name: String) throws(ShellError) {
-        self.name = name
+    /// - Parameters:
+    ///   - maximumLineByteCount: the default is enough for a value of 1 MiB, even if every byte is
+    ///     escaped and repeated in base64.
+    ///   - failure: makes an error from its message.
+    package init(
+        _ name: String, maximumLineByteCount: Int = 16 << 20, failure: @escaping (String) -> Failure
+    ) throws(Failure) {
+        (self.name, self.maximumLineByteCount, self.failure) = (name, maximumLineByteCount, failure)
         do throws(Errno) {
             descriptor = try Self.rewindable(try Descriptor.open(name, .read))
         } catch {
-            throw ShellError("cannot read \(name): \(error)")
+            throw failure("cannot read \(name): \(error)")
         }
     }
 
@@ -45,18 +51,18 @@ final class ExportFile {
         return copy
     }
 
-    func rewind() throws(ShellError) {
+    package func rewind() throws(Failure) {
         (buffer, start, lineNumber) = ([], 0, 0)
-        do { try descriptor.rewind() } catch { throw ShellError("cannot read \(name): \(error)") }
+        do { try descriptor.rewind() } catch { throw failure("cannot read \(name): \(error)") }
     }
 
     /// The next line that is not blank; nil at the end.
-    func next() throws(ShellError) -> Line? {
+    package func next() throws(Failure) -> Line? {
         while var bytes = try nextBytes() {
             lineNumber += 1
             if lineNumber == 1 {
                 if bytes.prefix(4).contains(0) || bytes.starts(with: [0xFF, 0xFE]) {
-                    throw ShellError("\(name) is not UTF-8 text; save it as UTF-8, or unpack it")
+                    throw failure("\(name) is not UTF-8 text; save it as UTF-8, or unpack it")
                 }
                 bytes = bytes.withoutByteOrderMark
             }
@@ -67,21 +73,21 @@ final class ExportFile {
         return nil
     }
 
-    func error(at lineNumber: Int, _ problem: String) -> ShellError {
-        ShellError("\(name), line \(lineNumber): \(problem)")
+    package func error(at lineNumber: Int, _ problem: String) -> Failure {
+        failure("\(name), line \(lineNumber): \(problem)")
     }
 
-    private func nextBytes() throws(ShellError) -> ArraySlice<UInt8>? {
+    private func nextBytes() throws(Failure) -> ArraySlice<UInt8>? {
         var searched = start
         while true {
             if let end = buffer[searched...].firstNewline {
                 defer { start = end + 1 }
                 return buffer[start..<end]
             }
-            guard buffer.count - start <= Self.maximumLineByteCount else {
+            guard buffer.count - start <= maximumLineByteCount else {
                 throw error(
                     at: lineNumber + 1,
-                    "this is longer than \(Self.maximumLineByteCount >> 20) MiB; an export has one node on each line"
+                    "this is longer than \(maximumLineByteCount >> 20) MiB; an export has one node on each line"
                 )
             }
             buffer.removeFirst(start)
@@ -89,7 +95,7 @@ final class ExportFile {
             do {
                 buffer += try descriptor.read(upTo: Self.pieceByteCount)
             } catch {
-                throw ShellError("cannot read \(name): \(error)")
+                throw failure("cannot read \(name): \(error)")
             }
             if buffer.count > searched { continue }
             start = buffer.count

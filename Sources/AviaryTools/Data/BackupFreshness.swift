@@ -1,0 +1,84 @@
+import AviaryClient
+import AviaryConfiguration
+import AviaryCore
+import AviaryStorage
+import AviarySystem
+import AviaryText
+import AviaryWire
+import Zab
+
+/// Whether a backup had the ensemble's latest writes when it was taken.
+struct BackupFreshness {
+    /// The raw values are stored in the backup.
+    enum State: String {
+        case inSync = "Its server was in sync."
+        case outOfSync = "Its member was not in sync with a quorum."
+        case unknown = "It is not known whether its member was in sync."
+    }
+
+    let state: State
+    private let last: Zxid
+    /// Nil if the last transaction is only in a snapshot.
+    private let time: Timestamp?
+
+    /// Nil if the files are not a backup.
+    init?<Source: FileSystem & ~Copyable>(
+        last: Zxid, snapshots: borrowing Source, logs: borrowing Source
+    ) throws(StorageError) {
+        guard let remark = try SelfContainedMark.remark(in: snapshots) else { return nil }
+        (state, self.last) = (State(rawValue: remark) ?? .unknown, last)
+        time = try LogCursor.time(of: last, in: logs)
+    }
+
+    /// Asks the server whose files are about to be copied.
+    static func state(of server: ServerDirectories) async throws(StorageError) -> State {
+        let snapshots = try server.snapshots()
+        if let remark = try SelfContainedMark.remark(in: PosixFiles(reading: snapshots)) {
+            return State(rawValue: remark) ?? .unknown
+        }
+        guard let configuration = server.configuration else {
+            return Files.exists("\(snapshots)/\(EpochFiles.names[0])") ? .unknown : .inSync
+        }
+        guard let members = configuration.ensemble,
+            members.members.count > 1 || configuration.core.reconfigEnabled
+        else { return .inSync }
+        guard let host = configuration.plainHost else { return .unknown }
+        // The command may run in another container, where the member is not on localhost.
+        let own = members.members.filter { $0.id == configuration.core.server }.flatMap(\.addresses)
+        for name in [host.name] + own.map(\.host) {
+            guard let answer = await FourLetterProbe(host: name, port: host.port).ask("srvr") else {
+                continue
+            }
+            return answer.contains(/Mode: (leader|follower|observer)/) ? .inSync : .outOfSync
+        }
+        return .outOfSync
+    }
+
+    /// The line for a command's report.
+    var line: String {
+        let word = state == .inSync ? "yes" : state == .outOfSync ? "NO" : "unknown"
+        return "  in sync    \(word)"
+            + (time.map { "; the last transaction is of \($0.text)" } ?? "")
+    }
+
+    func write(to json: inout JSONWriter, withTime: Bool = true) {
+        if state == .unknown {
+            json.addNull("inSync")
+        } else {
+            json.add("inSync", state == .inSync)
+        }
+        if withTime, let time { json.add("lastTime", time.text) }
+    }
+
+    /// Warns on standard error if the backup may lack writes from before it was taken.
+    ///
+    /// - Parameter asked: the time to restore, in milliseconds since 1970.
+    func warn(restoring asked: Int64? = nil) {
+        let isDoubtful = state == .unknown && asked.map { $0 > time?.milliseconds ?? .min } == true
+        guard state == .outOfSync || isDoubtful else { return }
+        writeToStandardError(
+            "aviary: warning: the backup's member \(isDoubtful ? "may not have been" : "was not") in sync with a "
+                + "quorum, so writes after its last transaction, \(last)\(time.map { " of \($0.text)" } ?? ""), "
+                + "may be missing\n")
+    }
+}

@@ -1,0 +1,220 @@
+"""Apache servers move by docs/migrate.md, and every command logs in to them with a password."""
+
+import json
+import os
+import shlex
+import subprocess
+import unittest.mock
+
+import harness
+from harness.background_writer import BackgroundWriter
+from harness.marks import needs_apache, needs_apache_39, needs_kazoo
+from harness.secured import DEFAULT_TIMEOUTS, SecuredCase
+from harness.tools import ToolCase
+
+kazoo = harness.optional("kazoo.client")
+TIME_LIMIT_SECONDS = 600
+SASL_REQUIRED = -124
+MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
+MODULE = "org.apache.zookeeper.server.auth.DigestLoginModule required"
+JAAS = f"""Server {{ {MODULE} user_app="${{password}}"; }};
+Client {{ {MODULE} username="app" password="apples"; }};
+"""
+PROVIDER = "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider"
+SECURE = "-Djava.security.auth.login.config=jaas -Dpassword=apples -Dzookeeper.sessionRequireClientSASLAuth=true"
+SHELL_FORMS = (
+    f': "${{SERVER_JVMFLAGS:={SECURE}}}"',
+    'for part in "$ZOOCFGDIR"/*.sh; do . "$part"; done',
+    '[ -r "$ZOOBINDIR/sasl.sh" ] && . "$ZOOBINDIR/sasl.sh"',
+    'export "$(cat $ZOOCFGDIR/flags)"',
+)
+
+
+@needs_apache
+class OneServer(ToolCase):
+    def apache(self, script, *settings):
+        """Starts Apache through a shell that sources java.env."""
+        start = f"ZOOCFGDIR=$PWD ZOOBINDIR=$PWD; . ./java.env; exec {harness.JAVA} $SERVER_JVMFLAGS {MAIN} {{cfg}}"
+        server = harness.Server((PROVIDER, *settings), shlex.join(["bash", "-c", start]))
+        self.addCleanup(server.stop)
+        files = {"java.env": script, "jaas": JAAS, "sasl.sh": f'SERVER_JVMFLAGS="{SECURE}"',
+                 "flags": f"SERVER_JVMFLAGS={SECURE}"}
+        for name, text in files.items():
+            (server.directory / name).write_text(text)
+        return server.start()
+
+    def swap(self, server, directory):
+        server.kill()
+        server.template, server.configuration = harness.DEFAULT, self.folder / directory / "zoo.cfg"
+        server.start()
+
+    def test_flags_that_only_a_shell_finds_stop_a_start_in_place_and_are_migrated(self):
+        for number, script in enumerate(SHELL_FORMS):
+            server = self.apache(script, "skipACL=YES", "zookeeper.allowSaslFailedClients=true")
+            original, out = server.configuration, f"out{number}"
+            report = self.ends(0, "migrate", out, "--pid", server.process.pid)
+            self.assertNotIn("apples", report)
+            self.assertEqual({0o600}, {file.stat().st_mode & 0o777 for file in (self.folder / out).iterdir()})
+            self.assertNotRegex((self.folder / out / "zoo.cfg").read_text(), "skipACL|allowSasl")
+            self.assertIn("still running", self.run_tool("migrate", "check", out).stderr)
+            refusal = self.run_tool("config", "check", original)
+            self.assertEqual((2, True), (refusal.returncode, "aviary migrate" in refusal.stderr), script)
+            (server.directory / "jaas").unlink()
+            self.swap(server, out)
+            self.assertEqual(SASL_REQUIRED, server.client().create("/anonymous").error)
+            checks = {each["name"]: each["aviary"] for each in self.value("migrate", "check", out)["checks"]}
+            self.assertEqual(["refused", "refused", "admitted, subject to ACLs"],
+                             [checks[f"login.{name}"] for name in ("anonymous", "wrong-password", "sasl.app")])
+            self.assertIn("SECURITY SETTINGS MAY BE MISSING", self.ends(0, "config", "check", original))
+
+    def test_a_saved_command_line_must_explain_why_apache_refuses_clients(self):
+        server = self.apache(f'export JAVA_TOOL_OPTIONS="{SECURE}"')
+        report = self.value("migrate", "--command-line", f"/proc/{server.process.pid}/cmdline", code=1)
+        self.assertEqual(["anonymous clients"], [each["subject"] for each in report["errors"]])
+        self.assertIn("sessionRequireClientSASLAuth=true", self.ends(0, "migrate", "--pid", server.process.pid))
+
+    def test_the_check_finds_a_server_that_admits_more(self):
+        server = self.apache(SHELL_FORMS[0], "4lw.commands.whitelist=mntr")
+        changes = ("sessionRequireClientSASLAuth=", "skipACL=yes", "4lw.commands.whitelist=mntr,envi")
+        self.ends(0, "migrate", "out", "--pid", server.process.pid, *(f"--set={each}" for each in changes))
+        self.swap(server, "out")
+        checks = self.value("migrate", "check", "out", code=1)["checks"]
+        self.assertEqual({"login.anonymous", "login.sasl.app", "word.envi"},
+                         {each["name"] for each in checks if not each["same"]})
+
+
+class SavedCommandLines(ToolCase):
+    def migrate(self, flags, *words, code=0):
+        (self.folder / "zoo.cfg").write_text(f"dataDir=data\nclientPort={harness.free_port()}\n")
+        (self.folder / "saved").write_text(f"java {flags} {MAIN} zoo.cfg\n")
+        return self.value("migrate", "--command-line", "saved", *words, code=code)
+
+    def test_a_protection_that_cannot_carry_over_is_an_error_until_it_is_given_up(self):
+        for key, flag in (("authProvider.1", "-Dzookeeper.authProvider.1=com.example.Own"),
+                          ("ssl.ocsp", "-Dzookeeper.ssl.ocsp=true"),
+                          ("java.security.manager", "-Djava.security.manager")):
+            self.assertEqual([key], [each["subject"] for each in self.migrate(flag, "out", code=1)["errors"]])
+            self.assertFalse((self.folder / "out").exists())
+            self.migrate(flag, "--set", f"{key}=")
+
+    def test_the_report_names_what_is_lost_and_what_differs(self):
+        report = self.migrate("-javaagent:/exporter.jar=secret -Dcom.sun.management.jmxremote.port=9010")
+        subjects = {each["subject"] for each in report["lost"] + report["differs"]}
+        self.assertLessEqual({"-javaagent:/exporter.jar", "JMX on port 9010", "purging", "admin port"}, subjects)
+
+    def test_no_file_of_apaches_is_replaced(self):
+        self.migrate("", "out")
+        self.ends(2, "migrate", "out", "--command-line", "saved")
+        self.ends(2, "migrate", ".", "--overwrite", "--command-line", "saved")
+        self.ends(2, "migrate", "check", "out")
+
+
+class Passwords(ToolCase):
+    def serve(self, *settings):
+        server = harness.Server(settings)
+        self.addCleanup(server.stop)
+        return ("--server", server.start().hosts)
+
+    def test_each_source_logs_each_command_in(self):
+        for name, text in (("users", "app:apples\n"), ("password", "apples\r\n"), ("jaas", JAAS)):
+            (self.folder / name).write_text(text)
+        server = self.serve(f"sasl.usersFile={self.folder}/users", "sessionRequireClientSASLAuth=true")
+        self.assertNotEqual(0, self.run_tool("tree", *server, "/").returncode)
+        self.ends(0, "shell", *server, "ls", "/", "--sasl-user", "app", "--sasl-password-file", "password")
+        for variables in ({"AVIARY_SASL_USER": "app", "AVIARY_SASL_PASSWORD": "apples"},
+                          {"ZOO_CLIENT_USER": "app", "ZOO_CLIENT_PASSWORD_FILE": "password"},
+                          {"CLIENT_JVMFLAGS": "-Djava.security.auth.login.config=jaas"}):
+            with unittest.mock.patch.dict(os.environ, variables):
+                for command, *words in (("shell", "ls", "/"), ("tree", "/"), ("lock", "/job", "--", "true")):
+                    self.ends(0, command, *server, *words)
+
+    def test_an_inherited_login_is_skipped_on_a_server_without_sasl(self):
+        with unittest.mock.patch.dict(os.environ, ZOO_CLIENT_USER="app", ZOO_CLIENT_PASSWORD="apples"):
+            self.ends(0, "shell", *self.serve(), "ls", "/")
+
+    def test_a_password_that_looks_like_a_mistake_is_reported(self):
+        (self.folder / "zoo.cfg").write_text("dataDir=data\nclientPort=2181\nsasl.usersFile=users\n")
+        for line in ('app:"apples"', "app:apples # ours", "app: apples"):
+            (self.folder / "users").write_text(line)
+            self.assertRegex(self.ends(0, "config", "check", "zoo.cfg"), "users:1: .* taken literally")
+
+
+class Writer(BackgroundWriter):
+    interval_seconds = 0.05
+
+    def __init__(self, client, value):
+        super().__init__()
+        self.client, self.value, self.acknowledged = client, value, []
+        self.retries_on = (kazoo.ConnectionLoss,)
+
+    def write(self):
+        self.acknowledged.append(self.client.create("/n", sequence=True))
+        if len(self.acknowledged) % 20 == 0:
+            self.client.set(self.acknowledged[0], self.value)
+
+
+@needs_kazoo
+class Ensembles(SecuredCase):
+    def move(self, hosts, value=b"", login=(), **options):
+        """Moves the members one at a time under a writer, and returns the checks of the last."""
+        members = self.start(*self.hosts)
+        client = kazoo.KazooClient(hosts, timeout=30, **options)
+        self.addCleanup(client.stop)
+        client.start(60)
+        session, writer = client.client_id, Writer(client, value)
+        self.addCleanup(writer.stop)
+        writer.start()
+        for host in reversed(members):
+            out = self.folder / f"aviary{host.number}"
+            own = [word.format(ip=host.ip) for word in login]
+            self.run_on(host, "migrate", out, "--pid", str(host.process.pid), *own)
+            host.terminate()
+            host.template, host.configuration = " ".join([*host.enter_network, harness.DEFAULT]), out / "zoo.cfg"
+            host.spawn()
+            self.serving()
+            checks = self.run_on(host, "migrate", "check", out, *own)["checks"]
+            writer.wait_for_more(21)
+            self.assertNotIn("cannot record", host.log_text())
+        writer.stop()
+        self.assertEqual(session, client.client_id)
+        self.assertLessEqual({path[1:] for path in writer.acknowledged}, set(client.get_children("/")))
+        self.assertEqual(value, client.get(writer.acknowledged[0])[0])
+        return {each["name"]: each["aviary"] for each in checks}
+
+    def run_on(self, host, *words):
+        run = subprocess.run([*host.enter_network, harness.BIN / "aviary", *words, "--json"], check=False,
+                             capture_output=True, text=True)
+        self.assertEqual(0, run.returncode, run.stdout + run.stderr)
+        return json.loads(run.stdout)
+
+    @needs_apache
+    def test_debians_package_with_its_own_start_script(self):
+        for host in self.hosts:
+            host.configure(self.hosts, "reconfigEnabled=true")
+            script = "/usr/share/zookeeper/bin/zkServer.sh start-foreground {cfg}"
+            host.template, host.environment = " ".join([*host.enter_network, script]), {}
+        checks = self.move(",".join(host.hosts for host in self.hosts))
+        self.assertEqual("admitted, subject to ACLs", checks["login.anonymous"])
+
+    @needs_apache_39
+    def test_sasl_and_large_values(self):
+        for host in self.hosts:
+            host.configure(self.hosts, PROVIDER, "fips-mode=false")
+            (host.directory / "jaas").write_text(JAAS)
+            host.run_apache(*SECURE.split(), "-Djute.maxbuffer=8000000")
+        checks = self.move(",".join(host.hosts for host in self.hosts), bytes(5_000_000),
+                           sasl_options={"mechanism": "DIGEST-MD5", "username": "app", "password": "apples"})
+        self.assertEqual(("refused", "accepted"), (checks["login.anonymous"], checks["limit.request-of-8000000-bytes"]))
+
+    @needs_apache_39
+    def test_tls(self):
+        self.configure(self.hosts, self.hosts, *DEFAULT_TIMEOUTS, "admin.enableServer=false", "skipACL=no",
+                       "enforce.auth.enabled=true", "enforce.auth.schemes=x509")
+        for host in self.hosts:
+            host.run_apache()
+        ca, certificate = (str(self.folder / "orders/clients/admin" / name) for name in ("ca.pem", "admin.pem"))
+        checks = self.move(",".join(f"{host.ip}:2281" for host in self.hosts),
+                           login=("--server", "{ip}:2281", "--ca", ca, "--cert", certificate),
+                           use_ssl=True, ca=ca, certfile=certificate, keyfile=certificate)
+        self.assertEqual({"refused"}, {checks["login.anonymous"], checks["login.tls-without-certificate"]})
+        self.assertEqual(SASL_REQUIRED, self.hosts[0].client().create("/anonymous").error)
