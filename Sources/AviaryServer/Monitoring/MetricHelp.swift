@@ -7,6 +7,8 @@ enum MetricHelp {
         "tls_reload_failed", "audit_lines_dropped", "memory_limit_bytes",
         "memory_tree_bytes", "memory_tree_limit_bytes", "memory_buffer_bytes",
         "memory_refused_writes_total", "memory_dropped_connections_total",
+        "election_held_connections_total", "election_closed_connections_total",
+        "election_resubmitted_requests_total",
         "tenant_requests", "tenant_bytes",
         "tenant_delayed_requests", "tenant_refusals", "tenant_connections", "tenant_watches",
         "tenant_ephemerals", "keeper_extensions",
