@@ -199,6 +199,11 @@ package struct QuorumPeer: ~Copyable, Sendable {
 
     package var lastApplied: Zxid { durable.applied }
 
+    /// Like `nextSyncRound`, for a request that a learner has forwarded.
+    package func nextSyncRound(over link: LinkID) -> Int64 {
+        phase.leader?.round(askedOver: link, membership) ?? 0
+    }
+
     package var confirmedRound: Int64 { phase.leader?.rounds.confirmed ?? 0 }
 
     /// How long a deposed leader and its learners may still answer clients, in milliseconds.
@@ -228,11 +233,12 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// This server's learners; empty unless it leads.
     package var learners: [LearnerView] { phase.leader?.learnerViews ?? [] }
 
-    /// The zxid after which a connected learner still needs the log; nil if none does.
+    /// The zxid after which learners may need the log; nil in a standalone server. A catch-up that
+    /// begins in memory continues in the log if writes overtake it, so the two must leave no gap.
     package var neededLog: Zxid? {
-        (phase.leader?.handlers ?? phase.learner?.service?.observerMaster?.handlers)?.compactMap(
-            \.neededLog
-        ).min()
+        guard durable.keepsHistory else { return nil }
+        let handlers = phase.leader?.handlers ?? phase.learner?.service?.observerMaster?.handlers
+        return (handlers ?? []).compactMap(\.neededLog).reduce(durable.history.base, min)
     }
 
     private mutating func start(at now: Instant, into effects: inout [Effect]) {

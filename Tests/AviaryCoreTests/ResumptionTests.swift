@@ -92,6 +92,22 @@ struct ResumptionTests {
         #expect(client.replies().map(\.error) == [-110])
     }
 
+    @Test func `a leader that logs no moves resumes a session only after a quorum confirms it`()
+        throws
+    {
+        let harness = CoreHarness.leader()
+        let earlier = try #require(harness.connect())
+        earlier.shake()
+        let session = try #require(earlier.connectResponse()).session
+        let client = try #require(harness.connect())
+        client.shake(session: session, password: session.password)
+        #expect(client.connectResponse() == nil)
+        for case .confirm(let round) in harness.saidToLearners() {
+            harness.fromLearner(.ping(Zxid(round: round), touched: []))
+        }
+        #expect(client.connectResponse()?.session == session)
+    }
+
     @Test func `a leader confirms a session only after committing its earlier writes`() throws {
         let harness = CoreHarness.leader()
         let client = try #require(harness.connect())

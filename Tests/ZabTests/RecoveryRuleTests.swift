@@ -342,6 +342,20 @@ struct RecoveryRuleTests {
         #expect(bench.peer.membership.committed.voters == current.voters)
     }
 
+    /// A catch-up that begins in memory continues in the log if writes overtake it.
+    @Test func `the log of the history in memory is needed before any learner lags`() {
+        #expect(PeerBench.serving().peer.neededLog == zxid(5, 7))
+    }
+
+    @Test func `an empty voter's foreign list is reported once all voters are present`() {
+        let old = EnsembleConfiguration(voters: servers(2, 4, 5)).versioned(zxid(9, 2))
+        var bench = PeerBench(1, with: .complete()) { $0.mayReconfigure = true }
+        bench.hear(2, .empty, members: old)
+        #expect(bench.peer.waiting == .voters(absent: servers(3), recovering: servers(2)))
+        bench.hear(3, .empty)
+        #expect(bench.peer.waiting == .foreignLists(servers(2)))
+    }
+
     @Test func `a follower's list replaces an empty member's list that lacks the leader`() {
         let old = EnsembleConfiguration(voters: servers(2)).versioned(zxid(9, 2))
         let current = EnsembleConfiguration(voters: servers(2, 3)).versioned(zxid(5, 1))

@@ -12,7 +12,7 @@ struct InFlight: Sendable {
         /// confirmation round `round`, or a later transaction.
         case sync(path: ByteString?, round: Int64 = 0)
         /// A client, here or at a learner, is waiting to learn whether its session is valid.
-        case revalidation(of: SessionID, isValid: Bool, over: LinkID?)
+        case revalidation(of: SessionID, isValid: Bool, over: LinkID?, round: Int64 = 0)
     }
 
     /// The recipient of the reply, and the reply's format.
@@ -34,16 +34,19 @@ struct InFlight: Sendable {
         switch work {
         case .transaction(let bytes, _):
             bytes.getInteger(at: bytes.readerIndex, as: Int64.self).map { SessionID($0) }
-        case .revalidation(let session, _, _): session
+        case .revalidation(let session, _, _, _): session
         case .sync: nil
         }
     }
 
-    /// Whether the request can be answered. A sync need not wait for its confirmation round once a
+    /// Whether the request can be answered. It need not wait for its confirmation round once a
     /// later transaction is committed.
     func isDecided(committed: Zxid, confirmedRound: Int64) -> Bool {
-        guard zxid == committed, case .sync(_, let round) = work else { return zxid <= committed }
-        return round <= confirmedRound
+        guard zxid == committed else { return zxid < committed }
+        switch work {
+        case .sync(_, let round), .revalidation(_, _, _, let round): return round <= confirmedRound
+        case .transaction: return true
+        }
     }
 }
 

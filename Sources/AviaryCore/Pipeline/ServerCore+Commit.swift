@@ -19,7 +19,7 @@ extension ServerCore {
                     return
                 }
             case .sync(let path, _): completeSync(of: path, for: caller)
-            case .revalidation(let session, let isValid, let link):
+            case .revalidation(let session, let isValid, let link, _):
                 answerRevalidation(
                     of: session, isValid: isValid, for: caller.connection, over: link)
             }

@@ -91,7 +91,7 @@ extension ServerCore {
             switch forwarded.syncs.popFirst() {
             case .client(let sync):
                 if case .sync(let path, _) = sync.work { completeSync(of: path, for: sync.caller) }
-                if case .revalidation(let session, _, _) = sync.work,
+                if case .revalidation(let session, _, _, _) = sync.work,
                     let id = sync.caller.connection
                 {
                     sessions.revalidated(

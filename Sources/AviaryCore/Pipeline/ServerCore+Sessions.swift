@@ -16,7 +16,9 @@ extension ServerCore {
             return connections.close(slot, .notServing, &context)
         }
         let waits =
-            request.session != .none && (peer.logsMoves || pipeline.hasRequest(of: request.session))
+            request.session != .none
+            && (peer.logsMoves || peer.nextSyncRound > 0
+                || pipeline.hasRequest(of: request.session))
         let mode: SessionLifecycle.Mode =
             isReadOnly ? .readOnly : isLearner ? .learner : .leader(resumesAtOnce: !waits)
         let connection = connections[slot].id
@@ -80,9 +82,13 @@ extension ServerCore {
     /// their xids on each connection. The answer therefore waits until the session's earlier
     /// transactions are applied, so that none of them can be mistaken for the result of a new
     /// request. The move is logged for members that hold an earlier connection of the session.
+    ///
+    /// If it is not logged, a quorum confirms the leader, as for a sync. Deviation: in ZooKeeper, a
+    /// deposed leader accepts a session whose earlier write the new leader is about to commit.
     mutating func confirmSession(
         _ id: SessionID, for connection: ConnectionID? = nil, over link: LinkID? = nil
     ) {
+        let round = link.map { peer.nextSyncRound(over: $0) } ?? peer.nextSyncRound
         if isLeading, peer.logsMoves {
             let origin = Origin(
                 session: id, identities: [], xid: TxnHeader.moveCxid, connection: nil)
@@ -90,23 +96,26 @@ extension ServerCore {
             guard isLeading else { return }
             sessions.noteMove(of: id, at: pipeline.lastProposed)
             deferRevalidation(of: id, isValid: true, for: connection, over: link)
-        } else if pipeline.hasRequest(of: id) {
+        } else if round > 0 || pipeline.hasRequest(of: id) {
             // A learner may have received a closeSession proposal since the leader confirmed the
             // session.
             let isEnding = isLearner && pipeline.hasRequest(of: id, .closeSession)
-            deferRevalidation(of: id, isValid: !isEnding, for: connection, over: link)
+            deferRevalidation(of: id, isValid: !isEnding, for: connection, over: link, round: round)
+            if round > 0 { drive(.confirmLeadership) }
         } else {
             answerRevalidation(of: id, isValid: true, for: connection, over: link)
         }
     }
 
     mutating func deferRevalidation(
-        of id: SessionID, isValid: Bool, for connection: ConnectionID?, over link: LinkID?
+        of id: SessionID, isValid: Bool, for connection: ConnectionID?, over link: LinkID?,
+        round: Int64 = 0
     ) {
         let caller = InFlight.Caller(
             request: .createSession, xid: 0, connection: connection,
             arrivedAt: now.monotonicMilliseconds)
-        pipeline.appendBarrier(.revalidation(of: id, isValid: isValid, over: link), for: caller)
+        pipeline.appendBarrier(
+            .revalidation(of: id, isValid: isValid, over: link, round: round), for: caller)
     }
 
     mutating func answerRevalidation(

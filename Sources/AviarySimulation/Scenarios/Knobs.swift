@@ -257,9 +257,6 @@ package struct Knobs: Sendable {
         if hasOnlyLoad {
             (snapshotsKept, sessionTicks) = (pick(1, 3), pick(2, 6, 16))
             if random.below(2) == 0 { (snapCount, snapshotMicroseconds) = (4, 0) }
-            // As at real sites, the log reaches further back than the history in memory. Nothing can
-            // keep a log that was purged before its learner connected.
-            historyLimit = min(historyLimit, snapCount / 2)
             return
         }
         if random.below(5) == 0 { voters = pick(2, 4, 4, 6) }

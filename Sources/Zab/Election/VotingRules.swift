@@ -111,6 +111,20 @@ extension FastLeaderElection {
         return !withData.isEmpty && withData.allSatisfy(own.hasOtherID) ? differing.map(\.id) : []
     }
 
+    /// The voters without data that have adopted a list which this server's does not supersede, while
+    /// all voters are present. They have it from a disk that is gone, and neither side gives way (rule 8).
+    var adoptedLists: [ServerID] {
+        let attendance = attendance
+        guard own.hasData, membership.mayChange, attendance.absent.isEmpty else { return [] }
+        let committed = membership.committed
+        return attendance.present.filter { voter in
+            guard voter.summary?.hasData == false, let list = differingList(of: voter.id) else {
+                return false
+            }
+            return list.version >= committed.version && !list.hasSameVotes(as: committed)
+        }.map(\.id)
+    }
+
     /// The reachable voters that may have this server's torn batch, which `vote`'s candidate lacks.
     /// While there are any, this server does not help that candidate to a quorum (rule 9).
     func longerLogs(than vote: Vote) -> [ServerID] {

@@ -29,6 +29,7 @@ extension FastLeaderElection {
         guard state == .looking else { return nil }
         if !foreignLists.isEmpty { return .foreignLists(foreignLists) }
         if hasConflict { return .conflict }
+        if !adoptedLists.isEmpty { return .foreignLists(adoptedLists) }
         let attendance = attendance
         let absent = attendance.absent
         if lacksEnsembleToJoin, attendance.voters(.damaged).isEmpty {

@@ -30,13 +30,19 @@ extension Leader {
             ? 0 : rounds.started + 1
     }
 
+    /// By forwarding a request, a learner has already confirmed that it follows this leader.
+    func round(askedOver link: LinkID, _ membership: Membership) -> Int64 {
+        let own = settings.server
+        return round(
+            following: index(of: link).map { [own, handlers[$0].server] } ?? [own], membership)
+    }
+
     mutating func sync(
         for link: LinkID, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        guard let index = index(of: link) else { return }
-        // By forwarding the sync, the learner has already confirmed that it follows this leader.
-        let round = round(following: [settings.server, handlers[index].server], durable.membership)
+        guard index(of: link) != nil else { return }
+        let round = round(askedOver: link, durable.membership)
         pendingSyncs.append((lastProposed, round, link))
         if round > 0 { requestConfirmation(into: &effects) }
         answerSyncs(upTo: lastCommitted, into: &effects)
