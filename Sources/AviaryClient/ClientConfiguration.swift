@@ -62,6 +62,8 @@ public struct ClientConfiguration: Sendable {
     /// Whether awaited reads are retried after a transient error. Set for sessions that are
     /// replaced automatically when they expire.
     package var retriesReads = false
+    /// Receives the nodes that recipes skip because of their ACLs; nil makes them an error.
+    package var reportUnreadable: (@Sendable (Path) -> Void)?
     /// The servers' request size limit, as inferred by an earlier session.
     package var requestLimit = RequestLimit()
 

@@ -26,7 +26,11 @@ struct RecipeService {
 
     private func run() async throws {
         // page: Recovery.md
-        try await ZooKeeper.withSessionRenewal(servers, repeatable: true) { zk in
+        var configuration = ClientConfiguration()
+        configuration.skipUnreadableNodes { path in print("not allowed to read \(path)") }
+        try await ZooKeeper.withSessionRenewal(
+            servers, repeatable: true, configuration: configuration
+        ) { zk in
             let registry = ServiceRegistry(zk, at: "/app/discovery")
             try await registry.withInstance(ServiceInstance("web", address: address, port: 8080)) {
                 _ in
@@ -74,7 +78,7 @@ struct RecipeService {
                         }
                     }
                     group.addTask {
-                        try await TreeCache.withCache(zk, of: "/app/routes", unreadable: .skip) {
+                        try await TreeCache.withCache(zk, of: "/app/routes") {
                             cache in
                             for try await update in cache.updates { apply(update.snapshot) }
                         }

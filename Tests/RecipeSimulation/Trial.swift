@@ -184,6 +184,7 @@ final class Trial: @unchecked Sendable {
         let loop = SimulatedLoop(world)
         var configuration = ClientConfiguration()
         configuration.firstConnectionTimeout = nil
+        configuration.skipUnreadableNodes { _ in }
         configuration.eventLoopGroup = loop
         let isShort = isMember && (losesSessions || recipe.faults == .scripted)
         configuration.sessionTimeout = isShort ? .milliseconds(2000 + below(8000)) : .seconds(120)

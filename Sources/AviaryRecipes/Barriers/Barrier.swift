@@ -31,7 +31,12 @@ public struct Barrier: Sendable {
     public func wait(timeout: Duration? = nil) async throws {
         try await zk.within(timeout) { [zk, path] mayBlock in
             if mayBlock { return try await zk.untilGone(path) }
-            if try await zk.readRetrying(.exists(path)) != nil { throw RecipeError.timedOut }
+            do throws(ClientError) {
+                if try await zk.readRetrying(.exists(path)) == nil { return }
+            } catch {
+                guard zk.skips(path, after: error) else { throw error }
+            }
+            throw RecipeError.timedOut
         }
     }
 }

@@ -141,7 +141,10 @@ public struct DoubleBarrier: Sendable {
             if lowest != own || highest == own { try await zk.deleteGuaranteed(own) }
             if highest == own && lowest == own { break }
             let other = lowest == own ? highest : lowest
-            let found = try await zk.readRetrying(.existsAndWatch(other))
+            guard let found = try await zk.watchIfReadable(other) else {
+                try await zk.watchParent(of: other)
+                continue
+            }
             guard let stat = found.value else { continue }
             if stat.czxid > last {
                 newcomers.insert(other)

@@ -45,12 +45,13 @@ public final class TreeCache: Sendable {
     ///
     /// If the session ends, `body` continues with a cache that remains stale.
     ///
-    /// - Throws: also `.refused(.noAuth)`, if a node is unreadable during the first load.
+    /// - Throws: also `.refused(.noAuth)`, if a node is unreadable during the first load, and the
+    ///   session is not configured to skip such nodes.
     public static func withCache<Result>(
         _ zk: ZooKeeper, of root: Path, extent: CacheExtent = .tree,
         _ body: (TreeCache) async throws -> Result
     ) async throws -> Result {
-        try await withCache(zk, of: root, extent: extent, unreadable: .fail, body)
+        try await withCache(zk, of: root, extent: extent, unreadable: zk.unreadableNodes, body)
     }
 
     /// Loads the cache, then runs `body`.
@@ -65,7 +66,6 @@ public final class TreeCache: Sendable {
         var copy = TreeCopy(zk, root, extent)
         copy.whenUnreadable = unreadable
         cache.store(try await copy.next(), of: copy)
-        copy.whenUnreadable = .skip
         return try await cache.replica.run(following: copy, at: root) {
             try await body(cache)
         } advance: { copy throws(ClientError) in

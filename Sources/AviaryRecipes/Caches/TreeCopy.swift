@@ -8,14 +8,6 @@ public enum CacheExtent: Sendable {
     case tree
 }
 
-/// How a cache handles a node whose ACL denies reading during the first load.
-public enum UnreadableNodes: Sendable {
-    /// Throws `.refused(.noAuth)`.
-    case fail
-    /// Leaves out the node and its descendants, and lists it in ``TreeCache/unreadable``.
-    case skip
-}
-
 /// A replica of a subtree, which advances from one server state to a later one.
 ///
 /// A watch event carries no data, so the copy must read the node. The read may reflect a later
@@ -33,8 +25,9 @@ struct TreeCopy {
     private static let probeInterval = Duration.seconds(5)
 
     let root: Path
-    /// How to handle unreadable nodes below the root. An unreadable root is always an error.
-    var whenUnreadable = UnreadableNodes.fail
+    /// How to handle unreadable nodes below the root in the first load. Later they are skipped.
+    /// An unreadable root is always an error.
+    var whenUnreadable: UnreadableNodes
     private let zk: ZooKeeper
     private let extent: CacheExtent
     private let isAtomic: Bool
@@ -52,6 +45,7 @@ struct TreeCopy {
         self.root = root
         self.extent = extent
         self.isAtomic = isAtomic
+        whenUnreadable = zk.unreadableNodes
         events = TreeEvents(zk, root, extent)
     }
 
@@ -74,7 +68,7 @@ struct TreeCopy {
                 throw error
             }
             let changed = before.filter { $0.value?.stat.mzxid != nodes[$0.key]?.stat.mzxid }.keys
-            before = [:]
+            (before, whenUnreadable) = ([:], .skip)
             if hasReloaded || !changed.isEmpty || unreadable != wasUnreadable {
                 return Dictionary(uniqueKeysWithValues: changed.map { ($0, nodes[$0]) })
             }
@@ -203,6 +197,7 @@ extension TreeCopy {
     private mutating func setUnreadable(_ paths: Set<Path>) {
         for path in paths.subtracting(unreadable).sorted() {
             zk.notice("a cache skips a node that it is not allowed to read", about: path)
+            zk.configuration.reportUnreadable?(path)
         }
         unreadable = paths
     }

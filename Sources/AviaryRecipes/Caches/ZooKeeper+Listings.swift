@@ -43,7 +43,7 @@ extension ZooKeeper {
         of parents: [Path], scope: Retry.Scope = .request,
         skipsDenied: (Path) -> Bool = { _ in false }
     ) async throws(ClientError) -> [CachedNode] {
-        let stats = try await stats(of: parents, scope: scope, skipsDenied: true)
+        let stats = try await stats(of: parents, scope: scope) { _ in true }
         let sized = zip(parents, stats).map {
             SizedPath(path: $0, replyBytes: $1?.listingReplyBytes)
         }

@@ -43,11 +43,12 @@ extension ZooKeeper {
 
     /// Returns the stat of each path; nil for nodes that do not exist or are skipped.
     func stats(
-        of paths: [Path], scope: Retry.Scope = .request, skipsDenied: Bool = false
+        of paths: [Path], scope: Retry.Scope = .request,
+        skipsDenied: (Path) -> Bool = { _ in false }
     ) async throws(ClientError) -> [Stat?] {
         let targets = paths.map { SizedPath(path: $0, replyBytes: Stat.replyBytes) }
         return try await pipeline(
-            targets, scope, skipsDenied: { _ in skipsDenied }, request: { .exists($0) }
+            targets, scope, skipsDenied: skipsDenied, request: { .exists($0) }
         ).map { $0 ?? nil }
     }
 
@@ -59,7 +60,8 @@ extension ZooKeeper {
         guard paths.count > Self.maximumUnsizedReads else {
             return paths.map { SizedPath(path: $0) }
         }
-        return zip(paths, try await stats(of: paths, scope: scope, skipsDenied: true)).map {
+        return zip(paths, try await stats(of: paths, scope: scope, skipsDenied: { _ in true })).map
+        {
             SizedPath(path: $0, replyBytes: $1.map(replyBytes) ?? Stat.replyBytes)
         }
     }

@@ -107,6 +107,7 @@ public struct ServiceRegistry: Sendable {
         let nodes = try await zk.childNodes(of: [base / name]) { path in
             guard path != base / name else { return false }
             denied.insert(path)
+            zk.configuration.reportUnreadable?(path)
             return true
         }
         return ServiceInstances(nodes, denied: denied)

@@ -102,7 +102,7 @@ public struct MemberGroup: Sendable {
     /// The current members in the order in which they joined, or by path where one transaction
     /// created several.
     public func members() async throws -> [Member] {
-        Self.members(try await zk.childNodes(of: [path]), names)
+        Self.members(try await zk.childNodes(of: [path]) { $0 != path && zk.skips($0) }, names)
     }
 
     /// Yields the current members, then the updated members after each change.

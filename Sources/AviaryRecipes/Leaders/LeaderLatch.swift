@@ -108,12 +108,8 @@ private struct LeaderSearch {
             do throws(ClientError) {
                 let names = try await zk.readRetrying(.getChildren(path))
                 if let first = names.compactMap({ ContenderName($0) }).min() {
-                    let node = try await zk.readRetrying(.getDataAndWatch(path / first.name))
-                    return (
-                        Contender(
-                            first, at: path, text: node.value.text, node.value.stat, isHolding: true
-                        ), node.watch
-                    )
+                    if let found = try await watch(first) { return found }
+                    continue
                 }
                 let children = try await zk.readRetrying(.getChildrenAndWatch(path))
                 if !children.value.names.contains(where: { ContenderName($0) != nil }) {
@@ -126,5 +122,19 @@ private struct LeaderSearch {
                 if parent.value == nil { return (nil, parent.watch) }
             }
         }
+    }
+
+    /// Returns nil if an unreadable leader has left meanwhile.
+    private func watch(_ name: ContenderName) async throws(ClientError) -> (Contender?, Watch)? {
+        do throws(ClientError) {
+            let node = try await zk.readRetrying(.getDataAndWatch(path / name.name))
+            let (text, stat) = (node.value.text, node.value.stat)
+            return (Contender(name, at: path, text: text, stat, isHolding: true), node.watch)
+        } catch {
+            guard zk.skips(path / name.name, after: error) else { throw error }
+        }
+        let children = try await zk.readRetrying(.getChildrenAndWatch(path))
+        guard children.value.names.contains(name.name) else { return nil }
+        return (Contender(name, at: path, text: "", nil, isHolding: true), children.watch)
     }
 }

@@ -1,6 +1,9 @@
 public import AviaryClient
 
 /// A client that holds or waits for a lock or leadership.
+///
+/// If its node is unreadable, and the session skips such nodes, `text` is empty, and `session` and
+/// `token` are 0.
 public struct Contender: Hashable, Identifiable, Sendable {
     /// The client's node. Deleting the node takes away the client's lock or its place in the queue.
     public let node: Path
@@ -15,11 +18,12 @@ public struct Contender: Hashable, Identifiable, Sendable {
 
     public var id: Path { node }
 
-    init(_ name: ContenderName, at path: Path, text: String, _ stat: Stat, isHolding: Bool) {
+    /// - Parameter stat: nil if the node is unreadable.
+    init(_ name: ContenderName, at path: Path, text: String, _ stat: Stat?, isHolding: Bool) {
         node = path / name.name
         self.text = text
-        session = SessionID(stat.ephemeralOwner)
-        token = stat.czxid.rawValue
+        session = SessionID(stat?.ephemeralOwner ?? 0)
+        token = stat?.czxid.rawValue ?? 0
         self.isHolding = isHolding
         isReader = name.isShared
     }
@@ -34,16 +38,24 @@ extension ZooKeeper {
             .sorted()
         var contenders: [Contender] = []
         var areAllReaders = true
-        for node in try await readNodes(queue.map { path / $0.name }) {
-            // `LockLayout.both` creates two nodes per contender in one transaction, so skip a node
-            // with the same czxid as the previous one.
-            guard let name = ContenderName(node.path.lastComponent),
-                contenders.last?.token != node.stat.czxid.rawValue
-            else { continue }
+        var denied: Set<Path> = []
+        let found = try await readNodes(queue.map { path / $0.name }) {
+            denied.insert($0)
+            return skips($0)
+        }
+        let nodes = Dictionary(found.map { ($0.path, $0) }) { $1 }
+        for name in queue {
+            let node = nodes[path / name.name]
+            if let node {
+                // `LockLayout.both` creates two nodes per contender in one transaction.
+                if contenders.last?.token == node.stat.czxid.rawValue { continue }
+            } else if !denied.contains(path / name.name) {
+                continue
+            }
             areAllReaders = areAllReaders && name.isShared
             let isHolding = contenders.count < capacity || areAllReaders
             contenders.append(
-                Contender(name, at: path, text: node.text, node.stat, isHolding: isHolding))
+                Contender(name, at: path, text: node?.text ?? "", node?.stat, isHolding: isHolding))
         }
         return contenders
     }

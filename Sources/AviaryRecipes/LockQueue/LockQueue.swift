@@ -251,7 +251,9 @@ extension LockQueue {
             watched = try await zk.readRetrying(.getDataAndWatch(other))
         } catch {
             if error.refusal == .noNode { return false }
-            throw error
+            guard zk.skips(other, after: error) else { throw error }
+            try await zk.watchParent(of: other)
+            return false
         }
         for try await event in watched.watch { return event.kind == .deleted && event.zxid != nil }
         try Task.checkCancellation()

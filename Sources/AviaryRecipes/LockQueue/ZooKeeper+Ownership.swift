@@ -40,7 +40,10 @@ extension ZooKeeper {
     func untilGone(_ path: Path, czxid: Zxid? = nil) async throws(ClientError) {
         var czxid = czxid
         while true {
-            let node = try await readRetrying(.existsAndWatch(path))
+            guard let node = try await watchIfReadable(path) else {
+                if try await watchParent(of: path) { return }
+                continue
+            }
             guard let stat = node.value, stat.czxid == czxid ?? stat.czxid else { return }
             czxid = stat.czxid
             if try await node.watch.nextEvent().kind == .deleted { return }

@@ -29,7 +29,7 @@ extension DistributedQueue {
         while true {
             let (node, lock) = try await lockNext(at: locks)
             // The previous holder of the lock may have finished the item.
-            let search = await outcome { try await zk.readNodes([node]).first.flatMap(decode) }
+            let search = await outcome { try await read(node).flatMap(decode) }
             guard case .success(let found?) = search else {
                 try await zk.release(lock)
                 _ = try search.get()

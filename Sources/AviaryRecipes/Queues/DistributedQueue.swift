@@ -70,12 +70,17 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
     /// The items in their order, without unreadable ones.
     public func items() async throws -> [Item] {
         let paths = try await zk.childPaths(of: [path]).filter(isItem).sorted()
-        return try await zk.readNodes(paths).flatMap { node in
+        return try await zk.readNodes(paths, skipsDenied: zk.skips).flatMap { node in
             (layout.items(in: node.data) ?? []).compactMap { try? codec.decode($0) }
         }
     }
 
     func isItem(_ path: Path) -> Bool { path.lastComponent.hasPrefix(layout.prefix) }
+
+    /// Nil if the item is gone, or is skipped because of its ACL.
+    func read(_ item: Path) async throws(ClientError) -> CachedNode? {
+        try await zk.readNodes([item], skipsDenied: zk.skips).first
+    }
 
     /// An item, and the remaining contents of its node.
     struct Found {
@@ -119,7 +124,7 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
                 if !taken.contains(item.lastComponent) {
                     // Skip a newer node with the same name, which occurs if the empty queue was
                     // removed and recreated.
-                    guard let node = try await zk.readNodes([item]).first,
+                    guard let node = try await read(item),
                         node.stat.czxid <= listed.pzxid
                     else {
                         cache.backlog.withLock { $0.remove(item) }
@@ -146,7 +151,7 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
                 if found.rest == nil { cache.backlog.withLock { $0.remove(found.node.path) } }
                 return found.item
             }
-            next = try await zk.readNodes([found.node.path]).first.flatMap(decode)
+            next = try await read(found.node.path).flatMap(decode)
         }
         return nil
     }

@@ -64,15 +64,24 @@ public struct BlockLeases: Sendable {
     public func giveBack(_ lease: Lease) async throws(ClientError) { try await release(lease) }
 
     private func find(in blocks: Range<Int>) async throws -> Int {
+        // An unreadable block counts as taken.
+        var denied: Set<Path> = []
+        let skips = { (block: Path) in
+            denied.insert(block)
+            return zk.skips(block)
+        }
         // Most blocks are usually unused, so a random guess avoids a listing.
-        if let guess = blocks.randomElement(), try await zk.stats(of: [path / "\(guess)"]) == [nil]
+        if let guess = blocks.randomElement(),
+            try await zk.stats(of: [path / "\(guess)"], skipsDenied: skips) == [nil], denied.isEmpty
         {
             return guess
         }
         let known = Set(try await zk.childPaths(of: [path]).map(\.lastComponent))
         if let block = blocks.filter({ !known.contains("\($0)") }).randomElement() { return block }
-        let stats = try await zk.stats(of: blocks.map { path / "\($0)" })
-        let free = zip(blocks, stats).filter { $0.1?.numChildren ?? 0 == 0 }
+        let stats = try await zk.stats(of: blocks.map { path / "\($0)" }, skipsDenied: skips)
+        let free = zip(blocks, stats).filter {
+            $0.1?.numChildren ?? 0 == 0 && !denied.contains(path / "\($0.0)")
+        }
         let oldest = free.min { ($0.1?.pzxid ?? .zero) < ($1.1?.pzxid ?? .zero) }
         guard let oldest else { throw NoneFree(path: path) }
         return oldest.0

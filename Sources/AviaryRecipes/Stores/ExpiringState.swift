@@ -49,7 +49,7 @@ public struct ExpiringState: Sendable {
         if paths.isEmpty { return [:] }
         let now = try await zk.leaderTime(in: root)
         // Filter out expired nodes, because the server removes them only periodically.
-        let nodes = try await zk.readNodes(paths).filter { node in
+        let nodes = try await zk.readNodes(paths, skipsDenied: zk.skips).filter { node in
             .milliseconds(now - node.stat.mtime) < ttl
         }
         return nodes.dataByName

@@ -35,6 +35,27 @@ struct RetryTests {
         }
     }
 
+    @Test func `attempts bound a call without a server, and the write's error is kept`()
+        async throws
+    {
+        try await TestingServer.withServer { server in
+            var configuration = ClientConfiguration()
+            configuration.requestTimeout = .milliseconds(50)
+            configuration.expiresSessionLocally = false
+            try await ZooKeeper.withSession(server.connectString, configuration: configuration) {
+                zk in
+                try await zk.waitUntilConnected()
+                await server.stop()
+                let error = await #expect(throws: ClientError.self) {
+                    try await zk.withRetries(RetryPolicy(maximumAttempts: 3, backoff: Self.fast)) {
+                        throw lost
+                    }
+                }
+                #expect(error?.outcome == .unknown)
+            }
+        }
+    }
+
     @Test func `retries end with the session`() async throws {
         try await withSession { server, zk in
             try await server.expireSession(zk.sessionID)

@@ -61,7 +61,7 @@ struct Snippets: Sendable {
                     }
                 }
                 group.addTask {
-                    try await TreeCache.withCache(zk, of: "/app/routes", unreadable: .skip) {
+                    try await TreeCache.withCache(zk, of: "/app/routes") {
                         cache in
                         for try await update in cache.updates { apply(update.snapshot) }
                     }
