@@ -59,7 +59,10 @@ let package = Package(
         program("Helix", with: ["HelixCluster"], besides: ["Cluster"]),
         tests("HelixTests", of: ["Helix", "Daemons", "Programs"]),
         library("MidoNetStorage", path: "MidoNet/Storage"),
-        program("MidoNet", with: ["MidoNetStorage", nio], besides: ["Storage"]),
+        .target(name: "CDatapath", path: "MidoNet/CDatapath"),
+        program(
+            "MidoNet", with: ["MidoNetStorage", "CDatapath", nio],
+            besides: ["Storage", "CDatapath", "Packets.md", "lab"]),
         tests("MidoNetTests", of: ["MidoNet", "Programs"]),
         library("OpenNetVMDatastore", path: "OpenNetVM/Datastore"),
         program(

@@ -14,6 +14,7 @@ struct Helix: AsyncParsableCommand {
             who leads. With --participant or --controller it is one of them itself.
             """)
 
+    private static let maximumPartitions = 1000
     private static let instances = (1...3).map { "localhost_890\($0)" }
 
     @OptionGroup var client: ClientOptions
@@ -27,16 +28,39 @@ struct Helix: AsyncParsableCommand {
     @Option(help: "Be this controller.")
     var controller: String?
 
+    @Option(parsing: .upToNextOption, help: "Create the cluster with these participants, and exit.")
+    var create: [String] = []
+
+    @Option(help: "The number of partitions of a new cluster.")
+    var partitions = 6
+
     /// The demo's pid, in the processes that it starts.
     @Option(help: .private)
     var parent: pid_t?
+
+    func validate() throws {
+        if !create.isEmpty, client.server == nil || participant != nil || controller != nil {
+            throw ValidationError(
+                "--create needs --server, and excludes --participant and --controller")
+        }
+        if Set(create).count < create.count
+            || create.contains(where: { $0.isEmpty || $0.contains("/") })
+        {
+            throw ValidationError("--create takes distinct names without slashes")
+        }
+        guard (1...Self.maximumPartitions).contains(partitions) else {
+            throw ValidationError("--partitions must be between 1 and \(Self.maximumPartitions)")
+        }
+    }
 
     func run() async throws {
         try await untilInterrupted { try await client.withServers(run) }
     }
 
     private func run(_ servers: Servers) async throws {
-        if let participant {
+        if !create.isEmpty {
+            try await createCluster(servers)
+        } else if let participant {
             try await work(servers) {
                 try await Participant(cluster: $0, name: participant).run { partition, old, new in
                     // A database would open its files here, or start to serve.
@@ -47,6 +71,39 @@ struct Helix: AsyncParsableCommand {
             try await work(servers) { try await Controller(cluster: $0, name: controller).run() }
         } else {
             try await demonstrate(servers)
+        }
+    }
+
+    private func createCluster(_ servers: Servers) async throws {
+        try await servers.withSession { zk in
+            let cluster = Cluster(zk: zk, root: Path(cluster), resource: "test-db")
+            try await zk.sync()
+            guard try await zk.exists(cluster.idealState) == nil else {
+                throw ValidationError(
+                    "the cluster \(cluster.root) exists; choose another with --cluster")
+            }
+            try await cluster.create(create, partitionCount: partitions)
+            say("created \(cluster.root) with \(partitions) partitions")
+        }
+    }
+
+    /// Says what is missing before this process has any work.
+    private func explainWait(in cluster: Cluster, _ zk: ZooKeeper) async throws {
+        guard let ideal = try await cluster.load(cluster.idealState) else {
+            return say(
+                "waiting for the cluster \(cluster.root); create it with --create PARTICIPANT...")
+        }
+        let hasController = try await zk.exists(cluster.leader) != nil
+        guard let participant else {
+            return say(
+                hasController
+                    ? "standing by for the current controller"
+                    : "waiting for participants to join or leave")
+        }
+        if !ideal.listFields.values.contains(where: { $0.contains(participant) }) {
+            say("waiting for partitions: \(cluster.idealState) does not list \(participant)")
+        } else if !hasController {
+            say("waiting for a controller; start one with --controller NAME")
         }
     }
 
@@ -63,7 +120,8 @@ struct Helix: AsyncParsableCommand {
     ) async throws {
         try await first(
             {
-                try await withCluster(servers.with(sessionTimeout: .seconds(2))) { cluster, _ in
+                try await withCluster(servers.with(sessionTimeout: .seconds(2))) { cluster, zk in
+                    if parent == nil { try await explainWait(in: cluster, zk) }
                     try await body(cluster)
                 }
             },
@@ -79,7 +137,7 @@ struct Helix: AsyncParsableCommand {
         // Nobody waits for the ends of those that are killed.
         signal(SIGCHLD, SIG_IGN)
         try await withCluster(servers) { cluster, _ in
-            try await cluster.create(Self.instances, partitionCount: 6)
+            try await cluster.create(Self.instances, partitionCount: partitions)
         }
         let common =
             ["--server", servers.connectString, "--cluster", cluster, "--parent", "\(getpid())"]

@@ -25,11 +25,13 @@ extension String {
 }
 
 /// Prints a line without buffering, even into a pipe.
-public func say(_ line: String) {
+public func say(_ line: String) { say(line, to: STDOUT_FILENO) }
+
+func say(_ line: String, to descriptor: Int32) {
     // `fflush(nil)` would wait for a thread that reads standard input.
     var rest = Array((line + "\n").utf8)[...]
     while !rest.isEmpty {
-        let count = rest.withUnsafeBytes { write(STDOUT_FILENO, $0.baseAddress, $0.count) }
+        let count = rest.withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }
         if count < 0, errno != EINTR { return }
         rest.removeFirst(max(count, 0))
     }

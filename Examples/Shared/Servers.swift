@@ -1,5 +1,6 @@
 public import AviaryClient
 import AviaryRecipes
+import Glibc
 
 /// An ensemble's address, with the settings for its sessions.
 public struct Servers: Sendable {
@@ -9,6 +10,11 @@ public struct Servers: Sendable {
     public init(_ connectString: String, configuration: ClientConfiguration = .init()) {
         self.connectString = connectString
         self.configuration = configuration
+        self.configuration.skipUnreadableNodes {
+            say(
+                "skipped, because its ACL denies reading: \("\($0)".debugDescription)",
+                to: STDERR_FILENO)
+        }
     }
 
     public func with(sessionTimeout: Duration) -> Servers {

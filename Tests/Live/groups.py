@@ -19,7 +19,7 @@ GROUPS = {
         tools transfer tree""",
     "console": "console console_* http_limits monitoring prometheus",
     "chart": "chart container kubernetes kubernetes_*",
-    "examples": "example_libraries example_systems examples fault_matrix midonet",
+    "examples": "example_libraries example_systems examples fault_matrix midonet midonet_packets",
     "manual": "manual procedures",
 }
 
@@ -34,6 +34,7 @@ NOT_IN_CI = """bench.AgainstApache bench.Workloads c_client_suite certificate_fi
     ensemble_mixed.Replacement example_systems.Secured health histories interop.DataDirectory kazoo.Recipes
     kazoo_suite.TLS.test_the_rest_* large_site lifecycle.Lifecycle locks.Contention long_steps
     member_security.Authenticated member_security.Encrypted midonet.ClusterServices operations.Membership
+    midonet_packets.Container midonet_packets.Download midonet_packets.Monitor
     migrate.Ensembles recipes.Recipes recovery_tools.FromInit restore.MixedMembers roundtrip.RoundTrip zkcli"""
 
 MARKERS = {

@@ -66,7 +66,7 @@ public struct Cluster: Sendable {
     }
 
     /// Nil if the node is missing, or holds no record.
-    func load(_ path: Path) async throws -> Record? {
+    package func load(_ path: Path) async throws -> Record? {
         do {
             return try await ConfigurationNode<Record>(zk, at: path, codec: .json).load()?.value
         } catch RecipeError.unreadable {

@@ -3,27 +3,42 @@ import AviaryRecipes
 import MidoNetStorage
 
 extension Agent {
+    private static let maximumWaitingPerLease = 64
+
     /// Takes a packet from a virtual machine, or from the outside.
-    func send(_ packet: Packet, from port: Port.ID) {
+    ///
+    /// - Parameter payload: nil for a simulated packet.
+    func send(_ packet: Packet, _ payload: IPv4Packet? = nil, from port: Port.ID) {
         guard isWorking(port) else { return }
         let key = PortPacket(packet: packet, port: port)
-        if let flow = flows[key] { forward(key, by: flow) } else { perform(.packet(key)) }
-    }
-
-    private func forward(_ key: PortPacket, by flow: Flow) {
-        switch flow.action {
-        case .drop:
-            if let code = flow.icmp {
-                icmpErrors.continuation.yield(ICMPError(code: code, cause: key))
-            }
-        case .deliver: if isWorking(flow.received.port) { deliver.yield(flow.received) }
-        case .tunnel(let peer):
-            tunnel.send(.packet(flow.received, origin: key, from: tunnelAddress), to: peer)
+        if let flow = flows[key] {
+            forward(key, payload, by: flow)
+        } else {
+            perform(.packet(key, payload))
         }
     }
 
-    func process(_ key: PortPacket, natPort: Int?) throws(Obstacle) {
-        if let flow = flows[key] { return forward(key, by: flow) }
+    private func forward(_ key: PortPacket, _ payload: IPv4Packet?, by flow: Flow) {
+        switch (flow.action, payload) {
+        case (.drop, nil):
+            if let code = flow.icmp {
+                icmpErrors.continuation.yield(ICMPError(code: code, cause: key))
+            }
+        case (.deliver, nil): if isWorking(flow.received.port) { deliver.yield(flow.received) }
+        case (.tunnel(let peer), nil):
+            tunnel.send(.packet(flow.received, origin: key, from: tunnelAddress), to: peer)
+        case (.drop, let packet?):
+            transmit(flow.icmp.flatMap { packet.rejection($0) }, at: key.port)
+        case (.deliver, let packet?):
+            transmit(packet.translated(to: flow.received.packet), at: flow.received.port)
+        case (.tunnel(let peer), let packet?):
+            let bytes = packet.translated(to: flow.received.packet)
+            tunnel.send(.ip(bytes, key: flow.tunnelKey, from: tunnelAddress), to: peer)
+        }
+    }
+
+    func process(_ key: PortPacket, _ payload: IPv4Packet?, natPort: Int?) throws(Obstacle) {
+        if let flow = flows[key] { return forward(key, payload, by: flow) }
         var findings = Simulation.Findings()
         var flow = Flow(action: .drop, received: key, tags: [])
         do throws(Obstacle) {
@@ -32,6 +47,12 @@ extension Agent {
             flow.received = connection.translation(of: key)
             learn(connection)
             if owner != host { tunnel.send(.flowState(connection, from: tunnelAddress), to: peer) }
+            if owner != host, payload != nil {
+                flow.tunnelKey = .random(in: 1 ... .max)
+                tunnelKeys[flow.tunnelKey] = TunnelKey(origin: key, received: flow.received)
+                tunnel.send(
+                    .tunnelKey(flow.tunnelKey, origin: key, received: flow.received), to: peer)
+            }
             if key == connection.sent { save(connection) }
         } catch {
             switch error {
@@ -39,14 +60,18 @@ extension Agent {
             case .needsNATPort(let router, let connection):
                 let leaser: PortLeaser = try known.need(
                     .natBlocks(router, address: connection.received.packet.source.address))
-                launch(.lease(key)) { await $0.masquerade(connection, with: leaser) }
+                if launch(.lease(key), { await $0.masquerade(connection, with: leaser) }),
+                    awaitingNATPort[key, default: []].count < Self.maximumWaitingPerLease
+                {
+                    awaitingNATPort[key, default: []].append(payload)
+                }
                 return
             default: throw error
             }
         }
         flow.tags = findings.tags
         flows.add(flow, for: key, at: .now)
-        forward(key, by: flow)
+        forward(key, payload, by: flow)
         if findings.isSenderUnknown { perform(.announcement(key.port)) }
         if let stale = findings.staleNeighbour { resolve(stale, .arp(stale.address, stale.device)) }
     }
@@ -87,6 +112,18 @@ extension Agent {
                     deliver.yield(packet)
                 }
             case .flowStateMissing(let key): flows.remove(key)
+            case .tunnelKey(let key, let origin, let received):
+                tunnelKeys[key] = TunnelKey(origin: origin, received: received)
+            case .ip(let packet, let key, let peer):
+                if let flow = tunnelKeys[key],
+                    connections[flow.origin]?.translation(of: flow.origin) == flow.received
+                {
+                    transmit(packet, at: flow.received.port)
+                } else {
+                    tunnel.send(.tunnelKeyMissing(key), to: peer)
+                }
+            case .tunnelKeyMissing(let key):
+                if let flow = tunnelKeys.removeValue(forKey: key) { flows.remove(flow.origin) }
             case .broadcast(let broadcast, let network): deliver(broadcast, on: network)
             case .flood(let packet, let network):
                 report("\(host): floods a VTEP's broadcast")
@@ -103,17 +140,20 @@ extension Agent {
             defer { running.remove(.lease(connection.sent)) }
             outside.packet.source.port = try await leaser.takePort(to: outside.packet.destination)
         } catch {
-            failedLeases += 1
+            failedLeases += awaitingNATPort.removeValue(forKey: connection.sent)?.count ?? 0
             return
         }
         natPorts[outside] = leaser
-        perform(.packet(connection.sent), natPort: outside.packet.source.port)
+        for payload in awaitingNATPort.removeValue(forKey: connection.sent) ?? [] {
+            perform(.packet(connection.sent, payload), natPort: outside.packet.source.port)
+        }
     }
 
     /// Forgets idle flows and connections, and frees their NAT ports.
     func removeExpired(at now: ContinuousClock.Instant) async {
         flows.removeExpired(at: now)
         connections.removeExpired(at: now)
+        for key in tunnelKeys.filter({ $0.value.end <= now }).keys { tunnelKeys[key] = nil }
         for (outside, leaser) in natPorts.filter({ connections[$0.key.reply] == nil }) {
             natPorts[outside] = nil
             await leaser.giveBack(outside.packet.source.port, to: outside.packet.destination)

@@ -1,15 +1,16 @@
 import AviaryClient
 import AviaryRecipes
 import MidoNetStorage
+import Shared
 
 extension Agent {
     /// Follows which ports are bound to this host.
     func followPorts(_ store: ObjectStore, _ flowStores: [any FlowStateStore]) async throws {
-        try await withThrowingDiscardingTaskGroup { group in
+        try await withSupervisedTasks { [self] group in
             for try await host in store.updates(of: Host.self, host) {
                 let bound = Set(host.ports)
                 for port in bound.subtracting(ports.keys) {
-                    ports[port] = LocalPort()
+                    ports[port] = LocalPort(isInterfaceUp: !settings.usesTAPDevices)
                     group.addTask { try await self.prepare(port, from: flowStores) }
                 }
                 for port in Set(ports.keys).subtracting(bound) {

@@ -3,17 +3,21 @@ import AviaryRecipes
 import MidoNetStorage
 import Shared
 
-/// What a host does besides moving packets. What runs there is simulated.
+/// What a host does besides moving packets.
 extension Agent {
     /// Runs the containers of this host until their session has expired. It is another one than the
     /// agent's, with a short timeout, since they are soon needed elsewhere.
     func runContainers() async throws {
         do {
             try await servers.with(sessionTimeout: settings.failFastTimeout).withSession {
-                [host, root, report] zk in
-                try await ContainerHost(zk: zk, host: host, root: root).run { container, publish in
+                [host, root, report, settings] zk in
+                let names = settings.containerCommands.keys.sorted()
+                let capacity = ContainerCapacity(commands: names.isEmpty ? nil : names)
+                try await ContainerHost(zk: zk, host: host, root: root, capacity: capacity).run {
+                    container, publish in
                     report("\(host): starts container \(container.id)")
                     defer { report("\(host): stops container \(container.id)") }
+                    if container.command != nil { return try await self.run(container, publish) }
                     try await publish(ContainerStatus(code: .running, host: host))
                     try await untilCancelled()
                 }
@@ -55,9 +59,15 @@ extension Agent {
         }
     }
 
-    /// Asks the members of pools, if no other host does: those are well whose ports work.
+    /// Checks the members of pools, if no other host does. Without haproxy, a member is healthy while its
+    /// port is up.
     func monitorPools(_ zk: ZooKeeper, _ store: ObjectStore, _ state: OwnedState) async throws {
-        try await HealthMonitor(zk: zk, host: host, root: root).run { _, member in
+        var monitor = HealthMonitor(zk: zk, host: host, root: root)
+        if settings.usesTAPDevices { monitor.checker = { try await self.runHAProxy(for: $0) } }
+        try await monitor.run { [settings] pool, member in
+            if settings.usesTAPDevices, pool.checkPort != nil {
+                return await self.health[pool.id]?[member]
+            }
             do {
                 for try await value in state.activity(of: member, in: store) {
                     return !value.values.isEmpty

@@ -1,11 +1,12 @@
 import AviaryClient
 import AviaryRecipes
 import MidoNetStorage
+import Shared
 
 /// Runs work from memory, and holds it back while data is being fetched.
 extension Agent {
     enum Work: Hashable, Sendable {
-        case packet(PortPacket)
+        case packet(PortPacket, IPv4Packet?)
         /// A virtual machine tells the network its addresses, as in an ARP reply.
         case announcement(Port.ID)
         case arpRequest(String, Device)
@@ -28,7 +29,7 @@ extension Agent {
         guard zk?.state.isConnected == true else { return postpone(work, until: nil) }
         do throws(Obstacle) {
             switch work {
-            case .packet(let packet): try process(packet, natPort: natPort)
+            case .packet(let key, let payload): try process(key, payload, natPort: natPort)
             case .announcement(let port): try announce(port)
             case .arpRequest(let address, let device): try askFor(address, from: device)
             case .flood(let broadcast, let network):
@@ -39,13 +40,17 @@ extension Agent {
         } catch {
             switch error {
             case .unknown(let tag):
-                if launch(.fetch(tag), { try await $0.follow(tag) }) { postpone(work, until: tag) }
+                if fetch(tag) { postpone(work, until: tag) }
             case .unresolved(let neighbour, let tag):
                 if resolve(neighbour, tag) { postpone(work, until: tag) }
             case .missing, .dropped, .needsNATPort: break
             }
         }
     }
+
+    /// Keeps a tag's data in `known` from now on. Returns false if there are too many jobs.
+    @discardableResult
+    func fetch(_ tag: Tag) -> Bool { launch(.fetch(tag)) { try await $0.follow(tag) } }
 
     /// Starts a job unless it is running. An error ends the agent.
     ///
@@ -59,7 +64,7 @@ extension Agent {
     }
 
     func runJobs() async throws {
-        try await withThrowingDiscardingTaskGroup { group in
+        try await withSupervisedTasks { [self] group in
             for await job in jobs.stream { group.addTask { try await job(self) } }
         }
     }

@@ -22,6 +22,11 @@ actor Agent {
         var tunnelAddress: String?
         /// Where flow state is stored; nil for ZooKeeper.
         var flowStore: RedisURL?
+        /// Whether ports carry real packets, instead of those of simulated machines.
+        var usesTAPDevices = false
+        var mtu = 1400
+        /// The shell commands that containers may run, by name.
+        var containerCommands: [String: String] = [:]
     }
 
     enum Failure: Error {
@@ -38,6 +43,8 @@ actor Agent {
         var isPrepared = false
         /// Whether its stored connections have been loaded.
         var isLoaded = false
+        /// Why its TAP device cannot be opened.
+        var linkFailure: String?
     }
 
     let host: Host.ID
@@ -68,7 +75,16 @@ actor Agent {
     var connections = Connections()
     /// Masqueraded packets whose source port this agent has leased.
     var natPorts: [PortPacket: PortLeaser] = [:]
+    var awaitingNATPort: [PortPacket: [IPv4Packet?]] = [:]
     var failedLeases = 0
+
+    // See Agent+Datapath and Agent+Namespaces.
+    var interfaces: [Port.ID: Interface] = [:]
+    let frames = AsyncStream.makeStream(
+        of: (Port.ID, [[UInt8]]).self, bufferingPolicy: .bufferingOldest(1000))
+    var tunnelKeys: [Int64: TunnelKey] = [:]
+    var drops: [DropReason: Int] = [:]
+    var health: [Pool.ID: [Port.ID: Bool]] = [:]
 
     // See Agent+FlowState.
     var unsaved: [PortPacket: Connection] = [:]
@@ -89,7 +105,7 @@ actor Agent {
         settings: Settings = Settings(),
         report: @escaping @Sendable (String) -> Void = { _ in }
     ) throws {
-        tunnel = try Tunnel(on: settings.listen)
+        tunnel = try Tunnel(on: settings.listen, codec: Frame.codec)
         let published = settings.tunnelAddress ?? "\(tunnel.address)"
         if let address = NetworkAddress(argument: published), address.port == 0 {
             tunnelAddress = "\(address.with(port: tunnel.address.port))"
@@ -141,6 +157,10 @@ actor Agent {
             group.addTask { try await self.followPorts(store, flowStores) }
             group.addTask { try await self.runJobs() }
             group.addTask { await self.receive() }
+            if settings.usesTAPDevices {
+                group.addTask { try await self.followLinks() }
+                group.addTask { await self.receiveFrames() }
+            }
             group.addTask { try await self.saveConnections(to: flowStores[0]) }
             group.addTask { try await self.sendHeartbeats() }
             group.addTask {
@@ -194,6 +214,11 @@ actor Agent {
             }
             if failedSaves > 0 { status += ", connections not saved: \(failedSaves)" }
             if failedLeases > 0 { status += ", packets without a NAT port: \(failedLeases)" }
+            for reason in DropReason.allCases {
+                if let count = drops[reason] {
+                    status += ", dropped as \(reason.rawValue): \(count)"
+                }
+            }
             if status != told { try await state.set(.host, of: "Host", host, to: status) }
             told = status
             try await Task.sleep(for: .seconds(1))

@@ -44,6 +44,10 @@ struct Connections {
         return changed
     }
 
+    mutating func remove(_ connection: Connection) {
+        for key in connection.keys { entries[key] = nil }
+    }
+
     mutating func removeExpired(at now: ContinuousClock.Instant) {
         for key in entries.filter({ $0.value.end <= now }).keys { entries[key] = nil }
     }

@@ -13,6 +13,8 @@ struct Flow: Hashable, Sendable {
     var tags: Set<Tag>
     /// The answer to each packet that the flow drops; nil for none.
     var icmp: ICMPError.Code?
+    /// Names a flow of real packets between two agents.
+    var tunnelKey: Int64 = 0
 }
 
 /// The flows of an agent: packets that find theirs need no simulation.

@@ -215,13 +215,13 @@ struct Simulation {
             note("reaches load balancer \(id)", .pool(id))
             var members: [String: [Port.ID]] = [:]
             for member in pool.members {
-                members[try need(.health(member)), default: []].append(member)
+                members[try need(.health(pool.statusID(of: member))), default: []].append(member)
             }
             // No member has a status while the health monitor fails over.
             for member in (members["ACTIVE"] ?? members[""] ?? []).shuffled() {
                 // The monitor takes seconds to notice a port that is down.
                 guard try need(.isActive(member), Bool.self) else { continue }
-                note("member \(member) is chosen at random", .health(member))
+                note("member \(member) is chosen at random", .health(pool.statusID(of: member)))
                 return try need(.port(member), Port.self).address
             }
             throw .dropped(reason: "all members of \(id) are down", icmp: .hostUnreachable)
@@ -233,6 +233,10 @@ struct Simulation {
         _ proposed: Connection, to egress: Port, _ router: Router?
     ) throws(Obstacle) -> Connection {
         var connection = proposed
+        if proposed.sent.port == egress.id {
+            // Hairpin NAT: a machine discards packets that arrive from its own address.
+            connection.received.packet.source.address = proposed.sent.packet.destination.address
+        }
         if let router, router.uplink == egress.id {
             if let floating = try apply(
                 .source, to: proposed.received.packet.source.address, router)

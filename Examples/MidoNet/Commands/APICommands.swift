@@ -132,10 +132,14 @@ struct CreateLoadBalancer: NeutronCommand {
     @Argument var network: String
     @Argument var address: String
     @Argument var ports: [String]
+    @Option(help: "The members' TCP port that haproxy checks. Creates the port NAME-monitor.")
+    var checkPort: UInt16?
 
     func change() throws -> NeutronChange {
-        try .create(
-            NeutronLoadBalancer(id: name, network: network, address: address, members: ports))
+        var balancer = NeutronLoadBalancer(
+            id: name, network: network, address: address, members: ports)
+        balancer.checkPort = checkPort
+        return try .create(balancer)
     }
 }
 
@@ -167,8 +171,17 @@ struct Bind: APICommand {
     @OptionGroup var client: ClientOptions
     @Argument var port: String
     @Argument(help: "Without it, the port is unbound.") var host: String?
+    @Option(help: "The host's TAP device, if its agent runs with --tap.") var interface = "eth0"
 
-    func run(_ zk: ZooKeeper) async throws { try await TopologyAPI(zk).bind(port, to: host) }
+    func validate() throws {
+        guard interface.wholeMatch(of: /[A-Za-z0-9._-]{1,15}/) != nil else {
+            throw ValidationError("--interface takes up to 15 letters, digits, '.', '_' and '-'")
+        }
+    }
+
+    func run(_ zk: ZooKeeper) async throws {
+        try await TopologyAPI(zk).bind(port, to: host, interface: interface)
+    }
 }
 
 struct Delete: APICommand {

@@ -10,6 +10,7 @@ struct Run: AsyncParsableCommand {
 
     @OptionGroup var client: ClientOptions
     @OptionGroup var listen: ListenOption
+    @OptionGroup(title: "Real packets") var datapath: DatapathOptions
 
     @Option(help: "Run only the agent of this host.")
     var host: String?
@@ -54,6 +55,9 @@ struct Run: AsyncParsableCommand {
                 "--flow-store takes redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]; TLS is not supported"
             )
         }
+        if datapath.tap, host == nil || interactive {
+            throw ValidationError("--tap needs --host, and excludes --interactive")
+        }
         if interactive, host == nil { throw ValidationError("--interactive needs --host") }
         if let host, host.isEmpty || host.contains(where: ",/".contains) {
             throw ValidationError("--host must be a name without commas and slashes")
@@ -83,7 +87,8 @@ struct Run: AsyncParsableCommand {
         var settings = Agent.Settings(
             sessionTimeout: .seconds(sessionTimeout), failFastTimeout: .seconds(failFastTimeout),
             grace: grace.map { .seconds($0) }, listen: listen.address,
-            flowStore: flowStore.flatMap(RedisURL.init))
+            flowStore: flowStore.flatMap(RedisURL.init), usesTAPDevices: datapath.tap,
+            mtu: datapath.mtu, containerCommands: try datapath.commands())
         guard let host else {
             let cloud = Cloud(
                 servers: servers, root: MidoNet.root, journal: journal, settings: settings)
@@ -97,8 +102,10 @@ struct Run: AsyncParsableCommand {
         }
         let machine = Hypervisor(
             host: host, servers: servers, settings: settings, restartsAgent: restart,
-            report: { if interactive { say($0) } else { journal.add($0) } })
-        if interactive {
+            report: { if interactive || datapath.tap { say($0) } else { journal.add($0) } })
+        if datapath.tap {
+            try await machine.run { _ in try await untilCancelled() }
+        } else if interactive {
             let console = Console()
             try await first(console.run, { try await machine.run(beside: console.attach) })
         } else {

@@ -15,11 +15,17 @@ struct CreateContainer: APICommand {
     var port: [String] = []
     @Flag(help: "Choose the host with the fewest containers, instead of a random one.")
     var leastLoaded = false
+    @Option(
+        help: "The name of an agent's --container-command. Without it, the container is simulated.")
+    var command: String?
+    @Option(help: "An unbound port, which becomes the interface of the command's namespace.")
+    var ownPort: String?
 
     func run(_ zk: ZooKeeper) async throws {
-        try await TopologyAPI(zk).create(
-            ServiceContainer(
-                id: name, policy: leastLoaded ? .leastLoaded : .weighted, hosts: host, ports: port))
+        var container = ServiceContainer(
+            id: name, policy: leastLoaded ? .leastLoaded : .weighted, hosts: host, ports: port)
+        (container.command, container.ownPort) = (command, ownPort)
+        try await TopologyAPI(zk).create(container)
     }
 }
 

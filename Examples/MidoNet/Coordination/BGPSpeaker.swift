@@ -38,9 +38,13 @@ struct BGPSpeaker {
             while !Task.isCancelled {
                 do {
                     try await SessionGuard(zk, grace: grace).run { [pause] in
-                        async let _ = daemon()
-                        try await Task.sleep(for: pause)
-                        try await publish(to: node) { await status() ?? Self.notReady }
+                        try await withThrowingDiscardingTaskGroup { group in
+                            group.addTask { try await daemon() }
+                            group.addTask {
+                                try await Task.sleep(for: pause)
+                                try await publish(to: node) { await status() ?? Self.notReady }
+                            }
+                        }
                     }
                 } catch SessionGuard.Loss.graceOver {
                     try await zk.waitUntilConnected()

@@ -18,7 +18,7 @@ struct ContainerHost {
     /// - Parameter container: runs a container until the task is cancelled, and reports how that goes, also
     ///   while it stops.
     func run(
-        _ container: @escaping @Sendable (ServiceContainer, Report) async throws -> Void
+        _ container: @escaping @Sendable (ServiceContainer, @escaping Report) async throws -> Void
     ) async throws {
         let own = ObjectStore.topology(zk, root: root).updates(ofAll: ServiceContainer.self)
             .map { [host] containers in containers.filter { $0.host == host } }
@@ -44,11 +44,16 @@ struct ContainerHost {
 
     private func run(
         _ given: ServiceContainer,
-        _ container: (ServiceContainer, Report) async throws -> Void, _ report: @escaping Report
+        _ container: @escaping @Sendable (ServiceContainer, @escaping Report) async throws -> Void,
+        _ report: @escaping Report
     ) async throws {
-        try await report(ContainerStatus(code: .starting, host: host))
+        // The scheduler's choice alone would not do: a host that is cut off does not learn of the next one.
+        let claim = ExclusiveClaim(zk, at: root / "containers" / "running" / given.id)
         do {
-            try await container(given, report)
+            try await zk.withRetries(.includingLostLocks) {
+                try await report(ContainerStatus(code: .starting, host: host))
+                try await claim.run(host) { _ in try await container(given, report) }
+            }
             try await report(ContainerStatus(code: .stopped, host: host))
         } catch {
             if Task.isCancelled { throw error }

@@ -110,6 +110,9 @@ private struct ContainerHosts {
 
     private func isAllowed(_ host: String, _ container: ServiceContainer) -> Bool {
         if !container.hosts.isEmpty, !container.hosts.contains(host) { return false }
+        if let command = container.command, capacities[host]?.commands?.contains(command) != true {
+            return false
+        }
         return container.ports.isEmpty
             || container.ports.contains {
                 view.state(.active, of: Port.typeName, $0, by: host) != nil

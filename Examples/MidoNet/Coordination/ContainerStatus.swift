@@ -4,6 +4,8 @@ struct ContainerCapacity: Codable, Hashable, Sendable {
     var weight = 1
     /// How many containers it takes; nil for any number.
     var quota: Int?
+    /// The names of the commands that it offers.
+    var commands: [String]?
 }
 
 /// What a host says of a container that it was given.

@@ -11,14 +11,16 @@ struct HealthMonitor {
     var period = Duration.seconds(5)
     /// Whether each pool has a host of its own that asks, rather than one host for all of them.
     var hasHostForEachPool = false
+    /// Runs beside the monitor of each pool that has a check port, whose members are then polled more often.
+    var checker: (@Sendable (Pool) async throws -> Void)?
 
     var latch: LeaderLatch { LeaderLatch(zk, at: root / "lb" / "hm-latch", id: host) }
 
     /// Runs until the task is cancelled or the session over.
     ///
-    /// - Parameter isWell: asks a member of a pool, as haproxy does. It is called no more when another host
-    ///   may have begun.
-    func run(_ isWell: @escaping @Sendable (_ pool: Pool, _ member: String) async -> Bool)
+    /// - Parameter isWell: returns a member's health, or nil if that is unknown. Calls end before another
+    ///   host can take over.
+    func run(_ isWell: @escaping @Sendable (_ pool: Pool, _ member: String) async -> Bool?)
         async throws
     {
         let pools = ObjectStore.topology(zk, root: root).updates(ofAll: Pool.self)
@@ -40,16 +42,19 @@ struct HealthMonitor {
     /// Publishes how each member is: a write when that changes, and nothing left to believe when this host
     /// is gone.
     private func watch(
-        _ pool: Pool, _ isWell: @escaping @Sendable (Pool, String) async -> Bool
+        _ pool: Pool, _ isWell: @escaping @Sendable (Pool, String) async -> Bool?
     ) async throws {
         try await withThrowingDiscardingTaskGroup { group in
+            let checker = pool.checkPort == nil ? nil : checker
+            let period = checker == nil ? period : Agent.healthPollInterval
+            group.addTask { try await checker?(pool) }
             for member in pool.members {
                 let path = root.state(
-                    .status, of: "PoolMember", member, by: ClusterView.namespace)
+                    .status, of: "PoolMember", pool.statusID(of: member), by: ClusterView.namespace)
                 group.addTask {
                     try await PersistentNode.withNode(zk, at: path, whenTaken: .wait) { node in
                         try await node.publish(every: period) {
-                            await isWell(pool, member) ? "ACTIVE" : "INACTIVE"
+                            await isWell(pool, member).map { $0 ? "ACTIVE" : "INACTIVE" } ?? ""
                         }
                     }
                 }

@@ -34,7 +34,9 @@ struct Display {
                 Self.row(
                     host.id, host.tunnelAddress, String(parts.first ?? ""),
                     names.joined(separator: " ")))
-            lines += parts.dropFirst().map { "  warning:\($0)" }
+            lines += parts.dropFirst().map {
+                $0.hasPrefix(" dropped") ? " \($0)" : "  warning:\($0)"
+            }
         }
         return lines + ["", Self.row("kind", "name", "runs on", "state")] + services(ports)
     }
@@ -58,7 +60,9 @@ struct Display {
         }
         return lines
             + view.all(Pool.self).map { pool in
-                let members = pool.members.map { view.isWell($0) ? $0 : "(\($0))" }
+                let members = pool.members.map {
+                    view.isWell(pool.statusID(of: $0)) ? $0 : "(\($0))"
+                }
                 return Self.row("pool", pool.id, "", members.joined(separator: " "))
             }
     }

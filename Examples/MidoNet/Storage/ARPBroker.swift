@@ -132,7 +132,8 @@ public final class ARPBroker: Sendable {
             }
             // Each host removes its own entries only.
             for (address, entry) in table.entries where entry.expiry <= now() {
-                try await table.remove(address, ifValue: entry)
+                // Readers ignore an expired entry, and the next round tries again.
+                _ = try? await table.remove(address, ifValue: entry)
             }
         }
     }

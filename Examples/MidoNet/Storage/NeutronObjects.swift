@@ -17,6 +17,10 @@ extension NeutronObject {
     }
 
     package static func remove(_ id: ID, in transaction: ObjectTransaction) async throws {
+        if Self.self == NeutronPort.self {
+            _ = try await transaction.get(Self.self, id)
+            _ = try await transaction.machinePort(id)
+        }
         for object in try await transaction.get(Self.self, id).translation(in: transaction)
             .reversed()
         {
@@ -147,6 +151,8 @@ public struct NeutronLoadBalancer: NeutronObject, Hashable {
     public var address: String
     /// Port ids.
     public var members: [String]
+    /// See ``Pool/checkPort``.
+    public var checkPort: UInt16?
 
     public init(id: String, network: String, address: String, members: [String]) {
         self.id = id
@@ -164,14 +170,29 @@ public struct NeutronLoadBalancer: NeutronObject, Hashable {
             throw TopologyError("port \(member) is not on network \(network)")
         }
         let router = try await transaction.router(of: network)
+        if checkPort == 0 { throw TopologyError("the check port cannot be 0") }
+        let pool = Pool(
+            id: id, router: router, address: address, members: members, checkPort: checkPort)
+        if checkPort == nil { return [Reservation(address, in: network, owner: id), pool] }
         return [
-            Reservation(address, in: network, owner: id),
-            Pool(id: id, router: router, address: address, members: members),
+            Reservation(address, in: network, owner: pool.monitorPort),
+            Port(
+                id: pool.monitorPort, address: address, network: network,
+                interface: Port.serviceInterface),
+            pool,
         ]
     }
 }
 
 extension ObjectTransaction {
+    func machinePort(_ id: Port.ID) async throws -> Port {
+        let port = try await get(Port.self, id)
+        if port.interface == Port.serviceInterface {
+            throw TopologyError("port \(id) belongs to a container or a load balancer")
+        }
+        return port
+    }
+
     fileprivate func publicAddresses(of id: Router.ID) async throws -> [String] {
         let router = try await get(Router.self, id)
         var addresses: [String] = []

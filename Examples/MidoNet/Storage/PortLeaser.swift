@@ -63,10 +63,14 @@ public actor PortLeaser {
         return try await claim.run(host) { grant in
             let leaser = PortLeaser(leases, grant, ports)
             do {
-                let result = try await withThrowingTaskGroup(of: Void.self) { group in
-                    group.addTask { try await leaser.giveBackIdleBlocks(after: idle) }
+                let result = try await withThrowingTaskGroup(of: Result.self) { group in
+                    group.addTask {
+                        while true { try await leaser.giveBackIdleBlocks(after: idle) }
+                    }
+                    group.addTask { try await body(leaser) }
                     defer { group.cancelAll() }
-                    return try await body(leaser)
+                    guard let result = try await group.next() else { throw CancellationError() }
+                    return result
                 }
                 try await leaser.giveBackAll()
                 return result
@@ -123,15 +127,13 @@ public actor PortLeaser {
     }
 
     private func giveBackIdleBlocks(after idle: Duration) async throws {
-        while true {
-            try await Task.sleep(for: idle / 5)
-            for number in Array(blocks.keys) {
-                // Looked up afresh: a flow may have begun while the previous block was returned.
-                guard let block = blocks[number], block.used.isEmpty, block.idleSince + idle < .now
-                else { continue }
-                blocks[number] = nil
-                try await leases.release(block.lease)
-            }
+        try await Task.sleep(for: idle / 5)
+        for number in Array(blocks.keys) {
+            // Looked up afresh: a flow may have begun while the previous block was returned.
+            guard let block = blocks[number], block.used.isEmpty, block.idleSince + idle < .now
+            else { continue }
+            blocks[number] = nil
+            try await leases.release(block.lease)
         }
     }
 

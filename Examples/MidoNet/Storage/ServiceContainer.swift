@@ -17,6 +17,10 @@ public struct ServiceContainer: StoredObject, Hashable {
     public var ports: [String]
     /// Where it is to run: the scheduler's choice, or an operator's.
     public var host: String?
+    /// The name of a command in the agents' configuration; nil for a simulated container.
+    public var command: String?
+    /// The port of the command's namespace, which moves with it.
+    public var ownPort: String?
 
     public init(id: String, policy: Policy = .weighted, hosts: [String] = [], ports: [String] = [])
     {

@@ -31,6 +31,9 @@ public struct Router: StoredObject, Hashable {
 
 /// A virtual machine's port on a network, or a router's uplink.
 public struct Port: StoredObject, Hashable {
+    /// Marks the port of a container or of haproxy, which agents bind. No device can have this name.
+    package static let serviceInterface = "namespace/eth0"
+
     public var id: String
     public var address: String
     public var network: String?
@@ -70,6 +73,16 @@ public struct Pool: StoredObject, Hashable {
     public var address: String?
     /// Port ids.
     public var members: [String]
+    /// The TCP port that haproxy checks. Without one, a member is healthy while its port is up.
+    public var checkPort: UInt16?
+
+    /// The port from which haproxy checks. It has the pool's address.
+    package var monitorPort: Port.ID { id + "-monitor" }
+
+    /// A machine can pass the check of one pool, and fail that of another.
+    package func statusID(of member: Port.ID) -> String {
+        checkPort == nil ? member : "\(member)@\(id)"
+    }
 }
 
 /// Keeps an address unique: a second reservation would have the same id.

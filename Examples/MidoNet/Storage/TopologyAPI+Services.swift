@@ -4,10 +4,21 @@ import AviaryRecipes
 extension TopologyAPI {
     public func create(_ container: ServiceContainer) async throws {
         try TopologyError.check(name: container.id)
+        try container.command.map(TopologyError.check(name:))
+        guard (container.command == nil) == (container.ownPort == nil) else {
+            throw TopologyError("a container needs both a command and its own port, or neither")
+        }
         try await change { transaction in
             for host in container.hosts { _ = try await transaction.get(Host.self, host) }
             for port in container.ports { _ = try await transaction.get(Port.self, port) }
             try await transaction.create(container)
+            guard let id = container.ownPort else { return }
+            var port = try await transaction.machinePort(id)
+            guard port.host == nil, port.network != nil else {
+                throw TopologyError("a container's own port must be an unbound port of a network")
+            }
+            port.interface = Port.serviceInterface
+            try await transaction.update(port)
         }
     }
 
@@ -38,7 +49,14 @@ extension TopologyAPI {
     }
 
     public func deleteContainer(_ id: String) async throws {
-        try await change { try await $0.delete(ServiceContainer.self, id) }
+        try await change { transaction in
+            if let own = try await transaction.get(ServiceContainer.self, id).ownPort {
+                var port = try await transaction.get(Port.self, own)
+                (port.host, port.interface) = (nil, nil)
+                try await transaction.update(port)
+            }
+            try await transaction.delete(ServiceContainer.self, id)
+        }
     }
 
     /// Refuses to delete a zone that has VTEPs.

@@ -34,7 +34,7 @@ public struct TopologyAPI: Sendable {
     /// Binds a port to a host, migrates it there, or unbinds it.
     public func bind(_ port: Port.ID, to host: Host.ID?, interface: String = "eth0") async throws {
         try await change { transaction in
-            var port = try await transaction.get(Port.self, port)
+            var port = try await transaction.machinePort(port)
             port.host = host
             port.interface = host == nil ? nil : interface
             try await transaction.update(port)

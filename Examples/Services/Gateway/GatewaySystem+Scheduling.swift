@@ -50,7 +50,7 @@ extension GatewaySystem {
     /// needs no fence: of two replicas with one calculation, only one can record the next step.
     private func schedule() async throws {
         try await TreeCache.withCache(zk, of: Self.calculations, extent: .children) { cache in
-            try await withThrowingDiscardingTaskGroup { group in
+            try await withSupervisedTasks { group in
                 var seen: Set<Path> = []
                 for try await _ in cache.updates {
                     let nodes = cache.children(of: Self.calculations)

@@ -39,6 +39,24 @@ extension Cluster {
 
 @Suite(.timeLimit(.minutes(1)))
 struct HelixTests {
+    @Test func `processes on a fresh ensemble say what they wait for, and work once it exists`()
+        async throws
+    {
+        try await withServer { server, _ in
+            let common = ["--server", server.connectString]
+            try await Program.withProgram("Helix", common + ["--participant", "a"], isRead: true) {
+                participant in
+                try await participant.waitUntilWritten("waiting for the cluster")
+                try await Program.withProgram("Helix", common + ["--controller", "c"]) { _ in
+                    #expect(
+                        try await Program.run("Helix", common + ["--create", "a", "b"]).code == 0)
+                    try await participant.waitUntilWritten("STANDBY -> LEADER")
+                    #expect(try await Program.run("Helix", common + ["--create", "x"]).code != 0)
+                }
+            }
+        }
+    }
+
     @Test func `a new cluster has Helix's znode layout`() async throws {
         try await withCluster { _, cluster in
             let expected = [

@@ -45,3 +45,13 @@ func `a tunnel survives unusable peers and foreign datagrams`() async throws {
     #expect(await tunnel.messages.first { _ in true } == 2)
     withExtendedLifetime(tunnel) {}
 }
+
+@Test(.timeLimit(.minutes(1))) func `a failed child task ends a parent that is waiting`() async {
+    struct Failure: Error {}
+    await #expect(throws: Failure.self) {
+        try await withSupervisedTasks { group in
+            group.addTask { throw Failure() }
+            try await Task.sleep(for: .seconds(3600))
+        }
+    }
+}

@@ -1,0 +1,104 @@
+import MidoNetStorage
+
+/// Connects TAP devices to the agent's flows, which decide everything.
+extension Agent {
+    struct Interface {
+        let name: String
+        let device: TAPDevice
+        var link: EthernetLink
+
+        init(_ name: String, _ device: TAPDevice, of port: Port) {
+            self.name = name
+            self.device = device
+            link = EthernetLink(
+                gateway: port.router == nil ? nil : port.address, transmit: device.send)
+        }
+    }
+
+    /// The flow behind the key in a tunnelled packet's header.
+    struct TunnelKey {
+        let origin: PortPacket
+        let received: PortPacket
+        let end = ContinuousClock.now + FlowCache.lifetime * 2
+    }
+
+    /// Beyond this, only packets of known connections pass.
+    private static let maximumFlows = 100_000
+    private static let linkPollInterval = Duration.milliseconds(200)
+
+    func receiver(for port: Port.ID) -> TAPDevice.Receiver {
+        { [feed = frames.continuation] in feed.yield((port, $0)) }
+    }
+
+    /// Attaches to the devices of this host's ports, and keeps each port's state equal to its link's.
+    func followLinks() async throws {
+        defer { interfaces = [:] }
+        while true {
+            interfaces = interfaces.filter { id, interface in
+                interface.name == Port.serviceInterface
+                    || boundPort(id)?.interface == interface.name && interface.device.isUp != nil
+            }
+            for (id, local) in ports {
+                let isUp = isLinkUp(id)
+                if isUp != local.isInterfaceUp { setInterface(of: id, isUp: isUp) }
+            }
+            try await Task.sleep(for: Self.linkPollInterval)
+        }
+    }
+
+    private func isLinkUp(_ id: Port.ID) -> Bool {
+        guard let port = boundPort(id), let name = port.interface else {
+            if known[.port(id)] == nil { fetch(.port(id)) }
+            return false
+        }
+        if name == Port.serviceInterface { return interfaces[id] != nil }
+        if interfaces[id] == nil {
+            do {
+                interfaces[id] = Interface(
+                    name, try .attach(to: name, receive: receiver(for: id)), of: port)
+                ports[id]?.linkFailure = nil
+            } catch {
+                if ports[id]?.linkFailure != "\(error)" {
+                    report("\(host): port \(id) stays down: \(error)")
+                }
+                ports[id]?.linkFailure = "\(error)"
+            }
+        }
+        return interfaces[id]?.device.isUp == true
+    }
+
+    func receiveFrames() async {
+        for await (port, batch) in frames.stream {
+            for frame in batch {
+                do throws(DropReason) {
+                    try receive(frame, at: port)
+                } catch {
+                    drops[error, default: 0] += 1
+                }
+            }
+        }
+    }
+
+    private func receive(_ frame: [UInt8], at port: Port.ID) throws(DropReason) {
+        guard let (flow, packet) = try interfaces[port]?.link.receive(frame) else { return }
+        let key = PortPacket(packet: flow, port: port)
+        if case .error = packet.kind, connections[key] == nil { throw .unrelated }
+        if flows.count >= Self.maximumFlows, connections[key] == nil { throw .overloaded }
+        if packet.bytes.count > settings.mtu {
+            guard packet.forbidsFragmentation else { throw .oversized }
+            return transmit(packet.rejection(.fragmentationNeeded, mtu: settings.mtu), at: port)
+        }
+        // A new connection from a reused source port must not inherit the old one's backend.
+        if packet.opensConnection, let old = connections[key], old.sent == key,
+            old.received.packet.destination != flow.destination
+        {
+            connections.remove(old)
+            flows.remove(key)
+        }
+        send(flow, packet, from: port)
+    }
+
+    func transmit(_ packet: [UInt8]?, at port: Port.ID) {
+        if let packet, isWorking(port) { interfaces[port]?.link.send(packet) }
+    }
+}
