@@ -93,7 +93,8 @@ struct Helix: AsyncParsableCommand {
             return say(
                 "waiting for the cluster \(cluster.root); create it with --create PARTICIPANT...")
         }
-        let hasController = try await zk.exists(cluster.leader) != nil
+        let hasController = try await zk.getChildren(cluster.root / "CONTROLLER").contains(
+            cluster.leader.lastComponent)
         guard let participant else {
             return say(
                 hasController

@@ -21,32 +21,59 @@ public struct Controller: Sendable {
         try await ExclusiveClaim(zk, at: cluster.leader).run(text) { grant in
             try await zk.withRetries {
                 let changes = try await zk.addWatch(cluster.root, mode: .persistentRecursive)
-                try await balance(grant)
-                for try await _ in changes { try await balance(grant) }
+                try await settle(grant)
+                for try await _ in changes { try await settle(grant) }
             }
         }
     }
 
-    private func balance(_ grant: Grant) async throws {
-        guard let ideal = try await cluster.load(cluster.idealState) else { return }
-        var sessions: [String: String] = [:]
-        for instance in try await zk.getChildren(cluster.liveInstances) {
-            let live = try await cluster.load(cluster.liveInstances / instance)
-            sessions[instance] = live?.simpleFields["SESSION_ID"]
+    private func settle(_ grant: Grant) async throws {
+        while true {
+            let (sessions, hidden) = try await liveSessions()
+            try await balance(sessions, hidden: hidden, grant)
+            if hidden.isEmpty { return }
+            // The end of an unreadable instance causes no event.
+            try await Task.sleep(for: .milliseconds(250))
         }
+    }
+
+    private func liveSessions() async throws -> ([String: String], hidden: Set<String>) {
+        try await TreeCache.withCache(zk, of: cluster.liveInstances, extent: .children) { cache in
+            var sessions: [String: String] = [:]
+            for node in cache.children(of: cluster.liveInstances) {
+                // A node without a record is not an instance.
+                let record = try? Codec<Record>.json.decode(node.data)
+                sessions[node.path.lastComponent] = record?.simpleFields["SESSION_ID"]
+            }
+            return (sessions, Set(cache.unreadable.map(\.lastComponent)))
+        }
+    }
+
+    /// - Parameter hidden: live instances whose ACLs exclude this controller. They keep their replicas'
+    ///   last known states, since they may still lead.
+    private func balance(_ sessions: [String: String], hidden: Set<String>, _ grant: Grant)
+        async throws
+    {
+        guard let ideal = try await cluster.load(cluster.idealState) else { return }
         // Messages first, then states: what is carried out in between is seen twice, not never.
         var awaited: Set<String> = []
         for instance in sessions.keys {
             awaited.formUnion(try await zk.getChildren(cluster.messages(of: instance)))
         }
+        let last = try await cluster.load(cluster.externalView)
         var view = Record(id: cluster.resource)
+        for (partition, states) in last?.mapFields ?? [:] {
+            for (instance, state) in states where hidden.contains(instance) {
+                view.mapFields[partition, default: [:]][instance] = state
+            }
+        }
         for (instance, session) in sessions {
             let path = cluster.currentStates(of: instance) / session / cluster.resource
             for (partition, fields) in try await cluster.load(path)?.mapFields ?? [:] {
                 view.mapFields[partition, default: [:]][instance] = fields["CURRENT_STATE"]
             }
         }
-        if try await cluster.load(cluster.externalView) != view {
+        if last != view {
             try await cluster.store(view, at: cluster.externalView)
         }
         var multi = Multi()
@@ -54,7 +81,7 @@ public struct Controller: Sendable {
             let steps = Self.steps(
                 replicas: replicas.filter { sessions[$0] != nil },
                 now: view.mapFields[partition] ?? [:])
-            for (instance, state) in steps {
+            for (instance, state) in steps where !hidden.contains(instance) {
                 var message = Record(id: partition)
                 message.simpleFields = [
                     "MSG_TYPE": "STATE_TRANSITION", "PARTITION_NAME": partition,

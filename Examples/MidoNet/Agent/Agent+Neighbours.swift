@@ -29,8 +29,11 @@ extension Agent {
         case .network(let id): networks = [id]
         case .router(let id): networks = try known.need(.router(id), Router.self).networks
         }
-        for id in networks where try known.need(.network(id), Network.self).subnet.contains(address)
-        {
+        for id in networks
+        where !(known[.network(id)] is TopologyReader.Denied) {
+            guard try known.need(.network(id), Network.self).subnet.contains(address) else {
+                continue
+            }
             perform(.flood(.arpRequest(address: address), id))
         }
     }

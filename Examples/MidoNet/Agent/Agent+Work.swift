@@ -81,10 +81,11 @@ extension Agent {
 
     private func follow(_ tag: Tag) async throws {
         guard let zk, let store else { return }
+        // Tables in `known` keep these closures. A cycle would keep the tunnel's port from the next agent.
         let reader = TopologyReader(
             zk: zk, store: store, root: root, host: host,
-            askARP: { await self.perform(.arpRequest($0, $1)) },
-            changed: { await self.update(tag: $0, to: $1) })
+            askARP: { [weak self] in await self?.perform(.arpRequest($0, $1)) },
+            changed: { [weak self] in await self?.update(tag: $0, to: $1) })
         try await reader.follow(tag)
         try Task.checkCancellation()
         update(tag: tag, to: TopologyReader.Missing())
@@ -94,6 +95,10 @@ extension Agent {
     }
 
     private func update(tag: Tag, to value: (any Sendable)?) {
+        if value is TopologyReader.Denied {
+            if known[tag] is TopologyReader.Denied { return }
+            report("\(host): skips \(tag), because its ACL excludes this agent")
+        }
         known[tag] = value
         let count = flows.invalidate(tag)
         if count > 0 { report("\(host): \(tag) changed; flows ended: \(count)") }

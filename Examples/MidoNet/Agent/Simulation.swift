@@ -81,6 +81,12 @@ struct Simulation {
         return try known.need(tag)
     }
 
+    /// Another client's private object must not stop a router's other traffic.
+    private mutating func isDenied(_ tag: Tag) -> Bool {
+        findings.tags.insert(tag)
+        return known[tag] is TopologyReader.Denied
+    }
+
     private mutating func note(_ text: @autoclosure () -> String, _ tag: Tag) {
         steps?.append((text(), tag))
     }
@@ -100,10 +106,13 @@ struct Simulation {
             throw .dropped(reason: "the network has no router", icmp: .networkUnreachable)
         }
         for id in router.networks
-        where try need(.network(id), Network.self).subnet.contains(address) {
+        where !isDenied(.network(id)) {
+            guard try need(.network(id), Network.self).subnet.contains(address) else { continue }
             note("router \(router.id) forwards it to network \(id)", .router(router.id))
             return try resolve(Neighbour(address: address, network: id, device: .router(router.id)))
         }
+        // The address may be in an unreadable network, and must then not leave the cloud.
+        for id in router.networks where isDenied(.network(id)) { throw .missing(.network(id)) }
         guard network != nil, let uplink = router.uplink, let number = UInt32(ipv4: address),
             let route = try need(.routes(router.id), RoutingTable.self).route(to: number),
             try need(.port(uplink), Port.self).uuid == route.port
@@ -199,7 +208,7 @@ struct Simulation {
     private mutating func apply(
         _ direction: NATRule.Direction, to address: String, _ router: Router
     ) throws(Obstacle) -> String? {
-        for id in router.rules {
+        for id in router.rules where !isDenied(.rule(id)) {
             let rule: NATRule = try need(.rule(id))
             guard rule.direction == direction, rule.address == address else { continue }
             note("\(direction) NAT turns \(address) into \(rule.target)", .rule(id))
@@ -209,7 +218,7 @@ struct Simulation {
     }
 
     private mutating func balance(_ address: String, _ router: Router) throws(Obstacle) -> String {
-        for id in router.pools {
+        for id in router.pools where !isDenied(.pool(id)) {
             let pool: Pool = try need(.pool(id))
             guard pool.address == address else { continue }
             note("reaches load balancer \(id)", .pool(id))

@@ -7,6 +7,9 @@ struct TopologyReader: Sendable {
     /// The value of a tag whose object does not exist.
     struct Missing {}
 
+    /// The value of a tag whose node's ACL excludes this agent.
+    struct Denied {}
+
     let zk: ZooKeeper
     let store: ObjectStore
     let root: Path
@@ -15,12 +18,19 @@ struct TopologyReader: Sendable {
     /// Receives each new value. For an entry of a table it is nil: the table has the value.
     let changed: @Sendable (Tag, (any Sendable)?) async -> Void
 
-    /// Returns when the object is missing or unreadable.
+    /// Returns when the object is missing or damaged.
     func follow(_ tag: Tag) async throws {
-        do {
-            try await read(tag)
-        } catch is ObjectStoreError, RecipeError.unreadable {
-        } catch let error as ClientError where error.refusal == .noAuth {}
+        while true {
+            do {
+                return try await read(tag)
+            } catch is ObjectStoreError, RecipeError.unreadable {
+                return
+            } catch let error as ClientError where error.refusal == .noAuth {
+                await changed(tag, Denied())
+            }
+            // A new ACL causes no event.
+            try await Task.sleep(for: .seconds(5))
+        }
     }
 
     private func read(_ tag: Tag) async throws {

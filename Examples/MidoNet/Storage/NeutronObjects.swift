@@ -18,7 +18,6 @@ extension NeutronObject {
 
     package static func remove(_ id: ID, in transaction: ObjectTransaction) async throws {
         if Self.self == NeutronPort.self {
-            _ = try await transaction.get(Self.self, id)
             _ = try await transaction.machinePort(id)
         }
         for object in try await transaction.get(Self.self, id).translation(in: transaction)

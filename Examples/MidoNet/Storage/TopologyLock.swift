@@ -20,7 +20,11 @@ struct TopologyLock {
         _ update: @escaping @Sendable (Grant?) async throws -> Result
     ) async throws -> Result {
         if try await zk.exists(path) == nil { return try await update(nil) }
-        return try await Semaphore(zk, at: path, limit: .fixed(1)).withLease(timeout: timeout) {
+        // Otherwise any client could create the parents again, with an ACL that excludes the others.
+        let options = LockOptions(parents: .persistent)
+        return try await Semaphore(zk, at: path, limit: .fixed(1), options: options).withLease(
+            timeout: timeout
+        ) {
             try await update($0)
         }
     }

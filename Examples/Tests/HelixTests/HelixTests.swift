@@ -42,8 +42,12 @@ struct HelixTests {
     @Test func `processes on a fresh ensemble say what they wait for, and work once it exists`()
         async throws
     {
-        try await withServer { server, _ in
+        try await withServer { server, zk in
             let common = ["--server", server.connectString]
+            try await zk.ensurePath("/helix-demo/LIVEINSTANCES")
+            try await zk.create(
+                "/helix-demo/LIVEINSTANCES/b",
+                acl: [.digest(.all, user: "other", password: "secret")])
             try await Program.withProgram("Helix", common + ["--participant", "a"], isRead: true) {
                 participant in
                 try await participant.waitUntilWritten("waiting for the cluster")

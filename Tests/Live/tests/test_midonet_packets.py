@@ -55,6 +55,12 @@ class Packets(LabCase):
         self.attempt("lab on web2 ping -n -c 1 -w 1 -M dont -s 1450 10.0.1.2")
         self.eventually("lab api status | grep oversized")
 
+    def test_another_clients_private_load_balancers_stop_no_other_traffic(self):
+        for number in (1, 2):
+            self.sh(f"lab api create-load-balancer p{number} back 10.0.1.11{number} web1 --auth digest:o:o")
+        self.eventually("lab on app curl -m 5 10.0.0.3 && grep 'skips pool p2' /run/lab/agent-h1.log")
+        self.assertEqual("web2", self.curl("app", "10.0.1.3"))
+
     def test_malformed_frames_are_counted(self):
         self.python("h1", "s = socket(AF_PACKET, SOCK_RAW); s.bind(('t-app', 0))\n"
                     "for n in range(100): s.send(bytes.fromhex('064d49444f01 020000000001 0800 45') + bytes(n))")
