@@ -11,9 +11,9 @@ struct AvailabilityChecker {
     /// The version of the latest configuration, to detect a reconfiguration that began and ended
     /// between two probes.
     var version: Zxid?
-    /// The number of link cuts so far, to detect a link that healed and was cut again between two
-    /// probes.
-    var cuts = 0
+    /// The number of link cuts and pauses so far, to detect one that ended and began again between
+    /// two probes.
+    var interruptions = 0
     /// Whether no fault was active just before `changedAt`.
     var hadOneFault = false
     /// The last transaction that a healthy majority was asked to commit, and when.
@@ -35,14 +35,16 @@ extension Simulator {
                 members.indices.map { network.isCut(from: one, to: $0, at: now) }
             }
         let version = members.compactMap { $0.membership?.committed.version }.max()
-        let hasNewCut = availability.cuts != statistics[.cuts]
-        if hasNewCut || faults != availability.faults || version != availability.version {
+        let interruptions = statistics[.cuts] + statistics[.pauses]
+        if interruptions != availability.interruptions || faults != availability.faults
+            || version != availability.version
+        {
             availability.changedAt = now
             availability.hadOneFault = !availability.faults.contains(true)
         }
         availability.faults = faults
         availability.version = version
-        availability.cuts = statistics[.cuts]
+        availability.interruptions = interruptions
         checkLag()
         // In a load-only run, progress is not checked: slow links and long steps may delay a commit
         // by any amount.

@@ -39,7 +39,7 @@ extension Simulator {
         var replica = checker.replicas[index]
         replica.isServing = false
         replica.epoch = nil
-        member.backup = (member.image, replica)
+        member.backup = (member.image, replica, member.batchTimes)
         note("the disk of \(member.id) is copied")
     }
 
@@ -57,12 +57,15 @@ extension Simulator {
             exchangeDisk(of: index, for: SimulatedDisk.Image(files: left), Replica())
             checker.replicas[index].wasEmptied = true
         case .backup:
-            guard let (image, replica) = member.backup else { return }
+            guard let (image, replica, batchTimes) = member.backup else { return }
             statistics[.disksRestored] += 1
             exchangeDisk(of: index, for: image, replica)
+            // The copy may be from just after a crash that tore a batch.
+            member.batchTimes = batchTimes
             rollBack()
         case .restoration:
-            guard let (image, replica) = member.backup, let (restored, last, epoch) = restore(image)
+            guard let (image, replica, _) = member.backup,
+                let (restored, last, epoch) = restore(image)
             else { return }
             statistics[.disksRestored] += 1
             let log =

@@ -49,7 +49,7 @@ final class SimulatedMember {
     /// getting it.
     var hasOtherHistory = false
     /// A backup of the disk, and the checker's view of its contents.
-    var backup: (image: SimulatedDisk.Image, replica: Replica)?
+    var backup: (image: SimulatedDisk.Image, replica: Replica, batchTimes: [Int64])?
 
     init(_ index: Int, _ knobs: Knobs, clock: SimulatedClock, diskSeed: UInt64) {
         self.index = index
