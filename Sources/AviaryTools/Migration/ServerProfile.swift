@@ -132,7 +132,12 @@ struct ServerProfile {
             }
             values.merge(found) { $1 }
         } catch {
-            values[name] = (error as? ClientError)?.code == .timedOut ? Self.unknown : Self.refused
+            // Any other error says nothing about the login, and must not match a refusal.
+            switch (error as? ClientError)?.code {
+            case .authenticationFailed, .refused(.authFailed), .refused(.sessionClosedRequireAuth):
+                values[name] = Self.refused
+            default: values[name] = Self.unknown
+            }
         }
     }
 
