@@ -57,7 +57,8 @@ struct PrivateNodeTests {
     func `a private holder is waited for`(isClaim: Bool) async throws {
         try await withSkippingSession { zk in
             let holder = try await zk.create(
-                "/Thing/lock-", acl: secret, mode: .ephemeralSequential
+                "/Thing/0123456789abcdef0123456789abcdef__lock__", acl: secret,
+                mode: .ephemeralSequential
             ).path
             let lock = Lock(zk, at: "/Thing")
             let waiter = Task {
