@@ -21,7 +21,9 @@ package struct MemoryLimit: Sendable {
             guard fields.count == 3 else { continue }
             let isVersion2 = fields[1].isEmpty
             guard isVersion2 || Self.hasMemory(fields[1]) else { continue }
-            let names = isVersion2 ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes"]
+            let names =
+                isVersion2
+                ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes", "memory.stat"]
             for mount in mounts.split(separator: "\n") {
                 files += Self.directories(of: fields[2], in: mount, isVersion2: isVersion2)
                     .flatMap { directory in names.map { "\(directory)/\($0)" } }
@@ -32,8 +34,15 @@ package struct MemoryLimit: Sendable {
     package var bytes: Int {
         // Without a limit, version 2 reports "max", and version 1 reports a number larger than any
         // machine's memory.
-        files.compactMap { (try? readTextFile($0)).flatMap { Int($0.prefix(while: \.isNumber)) } }
+        files.compactMap { (try? readTextFile($0)).flatMap(Self.limit) }
             .reduce(min(Memory.machineBytes, OwnProcess.dataLimit), min)
+    }
+
+    /// `memory.stat` has the limit of ancestors that a container's mount hides.
+    private static func limit(in text: String) -> Int? {
+        let key = "hierarchical_memory_limit "
+        let value = text.split(separator: "\n").first { $0.hasPrefix(key) }?.dropFirst(key.count)
+        return Int((value ?? text[...]).prefix(while: \.isNumber))
     }
 
     /// The directories of a group and its ancestors in a mount, which may show only a part of the hierarchy.

@@ -30,6 +30,6 @@ package enum ToolCommands {
         name: "Helm chart",
         subcommands: [
             ChartBootstrapCommand.self, ChartPrepareCommand.self, ChartScaleCommand.self,
-            ChartTestCommand.self, ChartBackupCommand.self,
+            ChartTestCommand.self, ChartBackupCommand.self, ChartStopCommand.self,
         ])
 }

@@ -1,4 +1,5 @@
 import AviarySystem
+import Foundation
 import TestSupport
 import Testing
 
@@ -26,7 +27,18 @@ struct MemoryLimitTests {
             """
         let limit = MemoryLimit(
             groups: "4:memory:/docker/a1\n1:cpu,cpuacct:/docker/a1\n0::/\n", mounts: mounts)
-        #expect(limit.files == ["/sys/fs/cgroup/memory/memory.limit_in_bytes"])
+        #expect(
+            limit.files == ["limit_in_bytes", "stat"].map { "/sys/fs/cgroup/memory/memory.\($0)" })
+    }
+
+    @Test func `the cgroup v1 limit of an ancestor outside the mount is found`() throws {
+        let mount = FileManager.default.temporaryDirectory.path + "/aviary-\(UUID())"
+        try FileManager.default.createDirectory(atPath: mount, withIntermediateDirectories: false)
+        defer { try? FileManager.default.removeItem(atPath: mount) }
+        try "cache 1\nhierarchical_memory_limit 4096\n".write(
+            toFile: mount + "/memory.stat", atomically: false, encoding: .utf8)
+        let mounts = "40 36 0:36 /pod/a1 \(mount) ro - cgroup cgroup rw,memory"
+        #expect(MemoryLimit(groups: "4:memory:/pod/a1", mounts: mounts).bytes == 4096)
     }
 
     @Test(arguments: ["", "0::/../outside\n", "no line of a cgroup"])

@@ -45,10 +45,11 @@ struct PodSurveyTests {
             ("t", 0, nil), ("sst", 2, nil), ("xst", 2, .needed(absent: [id(0)])),
             ("-st", 2, .needed(absent: [id(0)])), ("lst", 2, .needed(absent: [id(0)])),
             ("xtt", 2, .needed(absent: [id(0)])), ("-tt", 2, .needed(absent: [id(0)])),
-            ("--t", 2, .nobodyStays),
-            ("ttt", 0, .allTerminate), ("ttt", 2, .turn(of: id(0))), ("stc", 1, .turn(of: id(2))),
-            ("ssl", 2, nil), ("xll", 2, .election), ("xxl", 2, nil), ("sssst", 4, nil),
-            ("sssxt", 4, .lastSpare), ("xstss", 2, nil),
+            ("--t", 2, .needed(absent: [id(0), id(1)])),
+            ("ttt", 0, nil), ("ttt", 2, .turn(of: id(0))), ("stc", 1, .turn(of: id(2))),
+            ("ssl", 2, nil), ("xll", 2, .needed(absent: [id(0), id(1)])), ("xxl", 2, nil),
+            ("sssst", 4, nil),
+            ("sssxt", 4, nil), ("xstss", 2, nil),
             ("xxsst", 4, .needed(absent: [id(0), id(1)])),
         ] as [(String, Int, StopObstacle?)])
     func `a pod stops only if the ensemble can spare it`(
@@ -57,29 +58,41 @@ struct PodSurveyTests {
         #expect(try Self.survey(pods).obstacle(toStopping: Self.id(own)) == expected)
     }
 
-    @Test func `pods that terminate together do not wait for those that went first`() throws {
-        let obstacle = try Self.survey("-tt").obstacle(
-            toStopping: Self.id(2), departed: [Self.id(0)])
-        #expect(obstacle == .nobodyStays)
+    @Test(arguments: ["ttt", "-tt", "xtt", "ltt", "--t"])
+    func `in a teardown, or beside a new installation that cannot join, no pod stays`(pods: String)
+        throws
+    {
+        #expect(try Self.survey(pods).staying.isEmpty)
+    }
+
+    @Test(arguments: [
+        ("sss", 3, true), ("lxx", 3, false), ("xxx", 3, true), ("s", 1, false), ("s", 3, true),
+    ])
+    func `pods without volumes are replaced only if no data is lost`(
+        pods: String, count: Int, isAllowed: Bool
+    ) throws {
+        let (survey, listed) = (try Self.survey(pods), try Self.list(count).ids)
+        #expect(((try? survey.checkCopies(of: listed)) != nil) == isAllowed)
     }
 
     @Test func `the only voter waits for the new pods' votes`() throws {
         let survey = try Self.survey("tss", voters: 1)
-        #expect(survey.obstacle(toStopping: Self.id(0)) == .onlyVoter)
+        #expect(
+            survey.obstacle(toStopping: Self.id(0)) == .needed(absent: [Self.id(1), Self.id(2)]))
         #expect(survey.ids.filter(survey.shouldReconcile) == [Self.id(1)])
     }
 
-    @Test func `a scaled-away pod with the last spare vote waits until it is removed`() throws {
+    @Test func `a scaled-away pod that the quorum needs waits until its vote is removed`() throws {
         let lists = [3, 3, 3, 5, 5]
         #expect(
-            try Self.survey("sss-t", lists: lists).obstacle(toStopping: Self.id(4)) == .unlisted)
-        let removed = try Self.survey("sss-t", voters: 3, lists: lists)
+            try Self.survey("ssx-t", lists: lists).obstacle(toStopping: Self.id(4)) != nil)
+        let removed = try Self.survey("ssx-t", voters: 3, lists: lists)
         #expect(removed.obstacle(toStopping: Self.id(4)) == nil)
     }
 
     @Test func `a pod waits until the others have the same password`() throws {
         let survey = try Self.survey("sst") { $1.passwords = $0 == 0 ? .replaced : .old }
-        #expect(survey.obstacle(toStopping: Self.id(2)) == .passwords)
+        #expect(survey.obstacle(toStopping: Self.id(2)) == .needed(absent: [Self.id(1)]))
     }
 
     @Test func `a force flag on another pod lets a terminating pod stop`() throws {
@@ -87,10 +100,10 @@ struct PodSurveyTests {
         #expect(survey.obstacle(toStopping: Self.id(2)) == nil)
     }
 
-    @Test(arguments: [("stt", [1, 3, 3]), ("ssst---", [3, 7, 7, 7, 7, 7, 7])])
+    @Test(arguments: [("st-", [1, 3, 3]), ("ssst---", [3, 7, 7, 7, 7, 7, 7])])
     func `force does not release a voter that is scaled away`(pods: String, lists: [Int]) throws {
         let survey = try Self.survey(pods, lists: lists) { $1.isForced = $0 == 0 }
-        #expect(survey.obstacle(toStopping: Self.id(lists[0])) == .unlisted)
+        #expect(survey.obstacle(toStopping: Self.id(lists[0])) != nil)
     }
 
     @Test func `a pod's stop is blocked when only three of five voters serve`() throws {

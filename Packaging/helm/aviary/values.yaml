@@ -37,9 +37,12 @@ rollout:
   # Lets a pod that the ensemble needs delete broken pods with an outdated template, so that they are replaced first.
   # Adds a Role for this release's pods, and gives them an API token.
   replaceBrokenPods: false
-# How long a terminating pod keeps running if the ensemble needs it. 0 selects 3600, or 30 if there are sidecars: one
-# that ignores SIGTERM would delay every restart by this time.
+# How long a terminating pod keeps running if the ensemble needs it. 0 selects 240. Below 150, a shrink without hooks
+# can cost the quorum. A sidecar that ignores SIGTERM delays every restart by this time.
 terminationGracePeriodSeconds: 0
+
+# As a subchart: keys that only the parent reads, although they look like mistakes, as in [replicas, ssl.enabled].
+parentValues: []
 
 takeover:
   # The number of servers of the chart that this one replaces. Needed only if Helm cannot look it up, and some are down.

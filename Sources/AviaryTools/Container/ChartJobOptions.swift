@@ -46,22 +46,23 @@ struct ChartJobOptions: ParsableArguments {
         }
     }
 
-    /// Reconfigures the ensemble to the members that `target` computes from the current members. If
-    /// the pods run agents that manage the membership, those agents would undo the change, so this
-    /// method only waits until `check` passes.
+    /// Reconfigures the ensemble to the members that `target` computes from the current members.
     ///
-    /// - Parameter current: the pods that are currently running.
+    /// - Parameters:
+    ///   - current: the pods that are currently running.
+    ///   - isLeftToAgents: throws to have the attempt repeated.
     func reconfigure(
         _ current: PodList,
-        to target: (EnsembleConfiguration) throws -> [EnsembleConfiguration.Member],
-        withAgents check: (PodSurvey) throws -> Void
+        to target: (EnsembleConfiguration) -> [EnsembleConfiguration.Member],
+        unless isLeftToAgents: (PodSurvey) throws -> Bool
     ) async throws {
         try await retrying { remaining in
             let survey = await PodSurvey(current)
             if survey.serving.isEmpty { throw EnsembleRefusal(reason: survey.outage) }
-            if survey.hasAgents { return try check(survey) }
+            if try isLeftToAgents(survey) { return }
             let client = try EnsembleClient(connection(to: PodList(lines: lines).members))
-            let run = try await EnsembleRun(.apply(target(client.read().members)), client)
+            let run = try await EnsembleRun(
+                .apply(target(client.read().members)), client, allowsSingleVoter: true)
             try run.announce(asJSON: false)
             try await run.carryOut(catchUpLimit: remaining, asJSON: false)
         }

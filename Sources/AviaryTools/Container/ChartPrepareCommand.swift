@@ -11,11 +11,11 @@ struct ChartPrepareCommand: AsyncParsableCommand {
         abstract: "Refuse an upgrade that would harm the ensemble.",
         discussion: """
             The hook before an upgrade; if it fails, no pod is touched. It validates AVIARY_CONFIG, and \
-            checks that the ensemble can spare the pods that will restart or go. Only shrinking needs \
-            a quorum, so that an upgrade can repair an ensemble that is down.
+            checks that the ensemble can spare the pods that will restart. Before a shrink it removes the \
+            votes. Only that needs a quorum, so that an upgrade can repair an ensemble that is down.
 
             The chart describes the upgrade in AVIARY_TEMPLATE (the checksum of the pods' template, or \
-            OnDelete), AVIARY_FORCE and AVIARY_PREVIOUS_PODS.
+            OnDelete), AVIARY_FORCE, AVIARY_PERSISTENT and AVIARY_PREVIOUS_PODS.
             """)
 
     @Option(
@@ -79,11 +79,13 @@ struct ChartPrepareCommand: AsyncParsableCommand {
 
     private func checkRollout(from before: PodList, to pods: PodList) async throws {
         guard let template = Environment["AVIARY_TEMPLATE"], template != "OnDelete",
-            try template != FileText.read("\(ensemble)/template"), pods.members.count > 1
+            try template != FileText.read("\(ensemble)/template")
         else { return }
         let links = try MemberLinks(ContainerVariables())
         try await job.retrying(within: Self.restartLimit) { _ in
             let survey = await PodSurvey(before)
+            if Environment["AVIARY_PERSISTENT"] == "false" { try survey.checkCopies(of: pods.ids) }
+            guard pods.members.count > 1 else { return }
             for running in survey.serving.compactMap({ survey[$0].agent?.links }) {
                 if let steps = links.steps(from: running) { throw ContainerError(steps) }
             }
@@ -92,28 +94,25 @@ struct ChartPrepareCommand: AsyncParsableCommand {
     }
 
     private func shrink(from before: PodList, to pods: PodList) async throws {
-        let toOne = ContainerError(
-            "an ensemble cannot shrink to one pod, whose volume would be the only copy; keep "
-                + "replicaCount at 3 or more, or set rollout.force=true")
         try await job.reconfigure(before) { current in
-            let kept = current.members.filter { pods.ids.contains($0.id) }
-            guard kept.count > 1 || current.voters.count == 1 else { throw toOne }
-            return kept
-        } withAgents: { survey in
+            current.members.filter { pods.ids.contains($0.id) }
+        } unless: { survey in
             let kept = survey.voters.filter(pods.ids.contains)
-            guard kept.count > 1 || survey.voters.count == 1 || isForced else { throw toOne }
-            let absent = kept.filter { !survey[$0].isServing }
+            guard kept.count > 1 || survey.voters.count == 1 || isForced else {
+                throw ContainerError(
+                    "an ensemble cannot shrink to one pod, whose volume would be the only copy; keep "
+                        + "replicaCount at 3 or more, or set rollout.force=true")
+            }
+            let absent = kept.filter { !survey.staying.contains($0) }
             guard 2 * absent.count < kept.count else {
                 throw EnsembleRefusal(
                     reason: "the pods that stay have no quorum; repair \(pods.names(absent)) first")
             }
-            let wasForced = survey.voters.contains(where: survey.isForced)
-            guard !wasForced || survey.isQuorum(survey.servingVoters.filter(kept.contains)) else {
-                throw EnsembleRefusal(
-                    reason:
-                        "rollout.force is still set from an earlier upgrade, so pods would stop "
-                        + "before their votes are removed; first upgrade with rollout.force=false")
-            }
+            let agents = survey.serving.compactMap { survey[$0].agent }
+            if agents.allSatisfy({ $0.yieldsToHooks == true }) { return false }
+            if survey.isQuorum(kept.filter(survey.staying.contains)) { return true }
+            throw ContainerError(
+                "pods of 0.4.0 cannot shrink this far safely; upgrade the image first")
         }
     }
 }

@@ -15,8 +15,11 @@ struct ChartScaleCommand: AsyncParsableCommand {
             let pods = try PodList(lines: job.lines)
             try await job.reconfigure(pods) { _ in
                 pods.members
-            } withAgents: { survey in
-                if let difference = survey.difference { throw EnsembleRefusal(reason: difference) }
+            } unless: { survey in
+                guard survey.hasAgents, let reason = survey.difference else {
+                    return survey.hasAgents
+                }
+                throw EnsembleRefusal(reason: reason)
             }
         } catch {
             throw ContainerError.exit(for: error)

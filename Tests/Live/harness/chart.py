@@ -39,6 +39,7 @@ class ChartCase(unittest.TestCase):
 
     cluster: ControlPlane
     controllers = control_plane.BASIC_CONTROLLERS
+    gates = ""
     name = "zk-zookeeper"
     # How clients connect, after `encrypt`.
     tls: ssl.SSLContext | None = None
@@ -47,7 +48,7 @@ class ChartCase(unittest.TestCase):
     def setUpClass(cls) -> None:
         stack = contextlib.ExitStack()
         cls.addClassCleanup(stack.close)
-        cls.cluster = stack.enter_context(control_plane.control_plane(cls.controllers))
+        cls.cluster = stack.enter_context(control_plane.control_plane(cls.controllers, cls.gates))
 
     def setUp(self) -> None:
         self.namespace = next(NAMESPACES)
@@ -63,7 +64,7 @@ class ChartCase(unittest.TestCase):
         node = cast(harness.Server, self.kubelet)
         harness.servers.append(node)
         self.addCleanup(harness.servers.remove, node)
-        self.values: Object = {"minReadySeconds": 0, "preAllocSize": 64, "hooks": {"timeoutSeconds": 100}}
+        self.values: Object = {"minReadySeconds": 0, "preAllocSize": 64}
         wait(lambda: self.kubelet.call("GET", "serviceaccounts/default"), "that the controllers run")
 
     def attempt(self, program: str, *words: object, text: str = "") -> subprocess.CompletedProcess[str]:

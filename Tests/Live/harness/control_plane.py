@@ -40,8 +40,8 @@ def run(program: str, *words: object, home: pathlib.Path, text: str = "") -> sub
 
 
 class ControlPlane:
-    def __init__(self, folder: pathlib.Path) -> None:
-        self.folder = folder
+    def __init__(self, folder: pathlib.Path, gates: str = "") -> None:
+        self.folder, self.gates = folder, gates
         self.token = secrets.token_hex()
         self.processes: list[subprocess.Popen[bytes]] = []
         self.connections = threading.local()
@@ -71,6 +71,8 @@ class ControlPlane:
                    "--secure-port=0", f"--root-ca-file={folder}/apiserver.crt", f"--controllers={controllers}")
 
     def spawn(self, program: str, *options: str) -> None:
+        if self.gates and program != "etcd":
+            options += (f"--feature-gates={self.gates}",)
         with open(self.folder / f"{program}.log", "wb") as log:
             # Go's garbage collector takes much of the start otherwise.
             self.processes.append(subprocess.Popen([PROGRAMS / program, *options], stdout=log, stderr=log,
@@ -135,10 +137,10 @@ class ControlPlane:
 
 
 @contextlib.contextmanager
-def control_plane(controllers: str) -> Iterator[ControlPlane]:
+def control_plane(controllers: str, gates: str = "") -> Iterator[ControlPlane]:
     with private_network(), tempfile.TemporaryDirectory(prefix="aviary-kubernetes-") as folder:
         pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
-        cluster = ControlPlane(pathlib.Path(folder))
+        cluster = ControlPlane(pathlib.Path(folder), gates)
         try:
             cluster.start(controllers)
             yield cluster

@@ -2,7 +2,7 @@
 
 Each pod gets a new address and a network namespace, and runs its rendered command, variables, volumes and probes.
 Probes run more often than the pod asks for. A terminating pod keeps its name in DNS, and its volumes are no longer
-updated. Resource limits, seccomp and network policies are not applied.
+updated. Its grace period cannot be shortened. Resource limits, seccomp and network policies are not applied.
 """
 
 import base64
@@ -26,7 +26,8 @@ from harness.deployment import ip
 from harness.private_network import ADDRESS
 
 TICK_SECONDS = 0.25
-VOLUME_REFRESH_SECONDS = 2.0
+# The kubelet's sync period.
+VOLUME_REFRESH_SECONDS = 60.0
 RESTART_DELAY_SECONDS = 1.0
 # How soon the end of a job or an init container is noticed.
 EXIT_SECONDS = 0.05
@@ -96,9 +97,8 @@ class Kubelet:
             self.changed.clear()
             listed = self.listed["pods"]
             for uid, pod in self.pods.items():
-                if uid not in listed or "deletionTimestamp" in listed[uid]["metadata"]:
-                    grace = listed[uid]["metadata"]["deletionGracePeriodSeconds"] if uid in listed else 0
-                    pod.grace_seconds = min(pod.grace_seconds, grace)
+                if not pod.deleted.is_set() and (uid not in listed or "deletionTimestamp" in listed[uid]["metadata"]):
+                    pod.grace_seconds = listed[uid]["metadata"]["deletionGracePeriodSeconds"] if uid in listed else 0
                     pod.deleted.set()
             for uid, manifest in listed.items():
                 name = manifest["metadata"]["name"]
@@ -352,5 +352,6 @@ class Pod:
             with contextlib.suppress(subprocess.TimeoutExpired):
                 self.container.process.wait(TICK_SECONDS)
         self.container.kill()
+        self.waited_seconds = time.monotonic() - began
         if self.grace_seconds:
             self.kubelet.on_termination(self)

@@ -11,6 +11,8 @@ from harness.kubelet import Pod
 from harness.workload import WAIT_SECONDS, Workload
 
 METRICS_PORT = 9141
+# After this time, pods stop if no pod that stays is serving.
+TEARDOWN_SECONDS = 30
 
 
 def is_running(pod: Pod) -> bool:
@@ -61,7 +63,9 @@ class QuorumAudit:
             self.stops += 1
             voters, running = self.votes()
             was_needed = self.id(pod) in voters and 2 * len(running) <= len(voters) < 2 * (len(running) + 1)
-            if was_needed and pod.uid in self.workload.served and pod.uid not in self.committed:
+            is_teardown = pod.waited_seconds >= TEARDOWN_SECONDS and not any(
+                each.is_ready and not each.deleted.is_set() for each in self.workload.servers())
+            if was_needed and not is_teardown and pod.uid in self.workload.served and pod.uid not in self.committed:
                 self.workload.violations.append(f"{pod.name} stopped, and left {running} of the voters {voters}")
 
     @contextlib.contextmanager

@@ -19,6 +19,9 @@ class Chart(ChartCase):
     # Scaling
 
     def test_scaling_both_ways_restarts_nobody(self):
+        if not marks.FULL:
+            # Each growth would take CI a minute.
+            self.kubelet.volume_delay = lambda: 2
         self.upgrade(replicaCount=1)
         self.start_workload()
         first = self.pod(0).uid

@@ -113,19 +113,32 @@ class ThreePods(Voters, Passwords, variants.Plain):
         self.upgrade(replicaCount=1, rollout={"force": True})
         self.assert_converges(1)
 
-    def test_force_from_an_earlier_upgrade_is_unset_before_shrinking(self):
-        self.install(rollout={"force": True})
-        self.assertIn("first upgrade with rollout.force=false",
-                      self.refusal(replicaCount=1, hooks={"timeoutSeconds": 1}))
-        self.upgrade(rollout={"force": False})
-        self.upgrade(replicaCount=1, rollout={"force": True})
-        self.assert_converges(1)
+    def test_the_hook_removes_the_votes_of_pods_that_will_not_wait(self):
+        self.install(replicaCount=7, terminationGracePeriodSeconds=1, rollout={"force": True})
+        for count in (3, 1):
+            self.upgrade(replicaCount=count)
+            self.assert_converges(count)
+
+    def test_five_pods_shrink_while_one_of_those_that_stay_is_down(self):
+        self.install(replicaCount=5, terminationGracePeriodSeconds=1)
+        self.crash(1)
+        self.upgrade(replicaCount=3)
+        wait(lambda: len(self.workload.servers()) == 2, "that the pods have gone")
+        self.workload.progress()
+        self.resume(1)
+        self.assert_converges(3)
+
+    def test_a_release_of_0_4_0_upgrades_in_place(self):
+        self.install(chart=harness.FIXTURES / "releases/0-4-0/chart/chart.tgz")
+        self.succeed("helm", "upgrade", "zk", CHART, "--reuse-values", "--wait")
+        self.assert_converges(3)
+        self.assertEqual(1, len(self.workload.sessions))
 
     def test_forced_pods_that_are_scaled_away_wait_for_their_votes_to_go(self):
         self.install(replicaCount=7)
         # Pod 0 reports rollout.force long before enough pods have the list to change the voters.
-        for ordinal in range(1, 7):
-            self.pod(ordinal).next_refresh = time.monotonic() + 20
+        for ordinal in range(7):
+            self.pod(ordinal).next_refresh = time.monotonic() + (60 if ordinal else 5)
         self.apply(replicaCount=3, rollout={"force": True})
         self.assert_converges(3)
 
@@ -137,7 +150,8 @@ class ThreePods(Voters, Passwords, variants.Plain):
 
     def test_pods_wait_for_a_list_that_is_late(self):
         self.install(replicaCount=7)
-        self.kubelet.volume_delay = lambda: 20
+        for pod in self.workload.servers():
+            pod.next_refresh = time.monotonic() + 120
         self.apply(replicaCount=3)
         self.assert_converges(3)
 
@@ -147,9 +161,15 @@ class ThreePods(Voters, Passwords, variants.Plain):
         self.upgrade(replicaCount=3, maxClientCnxns=70)
         self.assert_converges(3)
 
-    def test_an_upgrade_that_the_api_server_rejects_removes_no_voter(self):
+    def test_the_votes_return_if_no_upgrade_follows_the_hook(self):
         self.install(replicaCount=5)
-        self.assertIn("Forbidden", self.try_upgrade(replicaCount=3, persistence={"size": "16Gi"}).stderr)
+        self.run_hook("prepare", "complete", replicaCount=3)
+        self.assertEqual([1, 2, 3], self.workload.voters(self.pod(0)))
+        self.assert_converges(5)
+
+    def test_without_hooks_an_upgrade_that_the_api_server_rejects_removes_no_voter(self):
+        self.install(replicaCount=5)
+        self.assertIn("Forbidden", self.try_upgrade("--no-hooks", replicaCount=3, persistence={"size": "16Gi"}).stderr)
         wait(lambda: all(report(pod)["agent"]["podCount"] == 3 for pod in self.workload.servers()),
              "that all pods have the new list")
         self.assertIn("the StatefulSet still has", self.run_hook(

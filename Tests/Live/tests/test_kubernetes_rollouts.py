@@ -3,6 +3,7 @@
 from harness import chart_variants as variants
 from harness import marks
 from harness.chart import APACHE_CHART, wait
+from harness.quorum_audit import TEARDOWN_SECONDS
 
 SMALL = {"limits": {"memory": "256Mi"}}
 LARGE = {"limits": {"memory": "1Gi"}}
@@ -62,6 +63,14 @@ class Rollouts:
         self.assert_converges(self.count)
         self.assertIn(f"deleted {self.name}-0", last.log.read_text())
 
+    def test_pods_stop_by_themselves_when_a_degraded_release_is_uninstalled(self):
+        self.upgrade("--wait")
+        self.crash(*self.minority)
+        pods = self.kubelet.running()
+        self.succeed("helm", "uninstall", "zk")
+        wait(lambda: not self.kubelet.running(), "that all pods have gone")
+        self.assertEqual({0}, {pod.container.process.returncode for pod in pods})
+
 
 class ThreePods(Rollouts, variants.Plain):
     def test_without_hooks_a_pod_waits_until_the_broken_one_is_deleted(self):
@@ -81,6 +90,48 @@ class ThreePods(Rollouts, variants.Plain):
             self.assert_keeps_serving(pod)
         self.resume(0)
         self.assert_converges(1)
+
+    def test_terminating_pods_wait_for_the_sake_of_a_pod_that_their_list_lacks(self):
+        self.install()
+        self.crash(0)
+        waiting = [self.pod(1), self.pod(2)]
+        self.succeed("kubectl", "delete", "pod", "--wait=false", *(pod.name for pod in waiting))
+        self.apply(replicaCount=4)
+        waiting[0].thread.join(TEARDOWN_SECONDS + 10)
+        for pod in waiting:
+            self.assertTrue(pod.thread.is_alive())
+        self.resume(0)
+        self.assert_converges(4)
+
+    def test_the_command_in_the_log_ends_a_wait(self):
+        self.upgrade("--wait")
+        self.start_workload()
+        pod, command = self.pod(2), ("aviary", "container", "stop")
+        self.assertEqual(1, pod.container.execute(*command).returncode)
+        self.crash(0)
+        self.kubelet.call("DELETE", f"pods/{pod.name}")
+        self.wait_for_log(2, f"kubectl exec {pod.name} -- {' '.join(command)}")
+        self.succeed("kubectl", "delete", "pod", pod.name, "--now", "--wait=false")
+        self.assert_keeps_serving(pod)
+        pod.container.execute(*command)
+        pod.thread.join()
+        self.assertEqual(0, pod.container.process.returncode)
+
+    def test_an_upgrade_that_could_delete_the_last_copy_is_refused(self):
+        self.install(persistence={"enabled": False})
+        self.crash(1, 2)
+        self.assertIn("last copy", self.refusal(maxClientCnxns=70, hooks={"timeoutSeconds": 1}))
+
+    def test_pods_that_all_crash_can_be_evicted(self):
+        self.install(resources=SMALL)
+        self.break_containers(is_small, 0, 1, 2)
+        self.kubelet.held = {f"{self.name}-{ordinal}" for ordinal in range(3)}
+        for name in self.kubelet.held:
+            wait(lambda name=name: self.evict(name) == 201, "that an eviction is allowed")
+
+    def evict(self, name):
+        return self.cluster.request("POST", f"/api/v1/namespaces/{self.namespace}/pods/{name}/eviction", {
+            "apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}})[0]
 
     def test_a_forced_upgrade_accepts_the_outage(self):
         self.upgrade("--wait", resources=SMALL)
@@ -111,19 +162,32 @@ class ThreePods(Rollouts, variants.Plain):
     def test_a_second_eviction_is_refused_and_scaling_to_zero_is_reversible(self):
         self.upgrade("--wait")
         self.start_workload()
-
-        def evict(name):
-            return self.cluster.request("POST", f"/api/v1/namespaces/{self.namespace}/pods/{name}/eviction", {
-                "apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}})[0]
-
         self.kubelet.held.add(f"{self.name}-1")
-        wait(lambda: evict(f"{self.name}-1") == 201, "that an eviction is allowed")
-        self.assertEqual(429, evict(f"{self.name}-2"))
+        wait(lambda: self.evict(f"{self.name}-1") == 201, "that an eviction is allowed")
+        self.assertEqual(429, self.evict(f"{self.name}-2"))
         self.resume(1)
         self.assert_converges(3)
         self.succeed("kubectl", "scale", f"statefulset/{self.name}", "--replicas=0")
         wait(lambda: not self.workload.servers(), "that all pods have gone")
         self.succeed("kubectl", "scale", f"statefulset/{self.name}", "--replicas=3")
+        self.assert_converges(3)
+
+
+class MaxUnavailable(variants.Plain):
+    """With this gate, the controller replaces no pod while one is unavailable."""
+
+    gates = "MaxUnavailableStatefulSet=true"
+
+    def test_deleting_the_broken_pods_completes_a_repair_and_a_rollback(self):
+        self.install(resources=SMALL)
+        self.break_containers(is_small, 0, 1, 2)
+        self.upgrade("--no-hooks", resources=LARGE)
+        self.delete(0, 1, 2)
+        self.assert_converges(3)
+        self.upgrade(resources=SMALL)
+        wait(lambda: is_small(self.pod(2).spec["containers"][0]), "that the rollout stalls")
+        self.succeed("helm", "rollback", "zk")
+        self.delete(2)
         self.assert_converges(3)
 
 

@@ -96,6 +96,7 @@ containers:
       {{- end }}
       - {name: AVIARY_TEMPLATE, value: {{ include "aviary.templateChecksum" $root | quote }}}
       - {name: AVIARY_FORCE, value: {{ ($root.Values.rollout).force | default false | quote }}}
+      - {name: AVIARY_PERSISTENT, value: {{ $root.Values.persistence.enabled | default false | quote }}}
       {{- $installed := lookup "apps/v1" "StatefulSet" (include "aviary.namespace" $root) (include "aviary.fullname" $root) }}
       {{- if or ($root.Values.takeover).replicaCount $installed }}
       - {name: AVIARY_PREVIOUS_PODS, value: {{ ($root.Values.takeover).replicaCount | default (dig "spec" "replicas" 0 $installed) | int | quote }}}

@@ -24,7 +24,7 @@ metadata:
 spec:
   serviceAccountName: {{ include "aviary.serviceAccount" . | quote }}
   {{- include "aviary.pod" . | nindent 2 }}
-  terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default (empty .Values.sidecars | ternary 3600 30) | int }}
+  terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 240 | int }}
   {{- if .Values.affinity }}
   affinity: {{ toJson .Values.affinity }}
   {{- else if .Values.podAntiAffinityPreset }}

@@ -1,4 +1,4 @@
-{{- /* The hooks only check and wait. None runs in a rollback: its failure would leave the release in pending-rollback. */ -}}
+{{- /* No hook runs in a rollback: its failure would leave the release in pending-rollback. */ -}}
 {{- range $command, $events := dict "prepare" "pre-upgrade" "scale" "post-install,post-upgrade" }}
 {{- $annotations := dict "helm.sh/hook" $events "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" "helm.sh/hook-output-log-policy" "hook-failed" }}
 ---

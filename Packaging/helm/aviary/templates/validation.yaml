@@ -1,4 +1,5 @@
 {{- /* Rules that involve several values, or need a better message than values.schema.json can give. */ -}}
+{{- include "aviary.checkKeys" (dict "root" . "values" .Values.AsMap "prefix" "" "known" (.Files.Lines "files/keys.txt") "isOn" true) -}}
 {{- $client := .Values.tls.client -}}
 {{- if gt (len (include "aviary.fullname" .)) 52 -}}
   {{- fail "a StatefulSet's name may have 52 characters; set a shorter fullnameOverride" -}}

@@ -67,7 +67,7 @@ class Run(ChartCase):
     def install(self) -> None:
         delays = random.Random(self.seed)
         self.kubelet.tick_seconds = 0.6
-        self.kubelet.volume_delay = lambda: delays.uniform(1, 12)
+        self.kubelet.volume_delay = lambda: delays.uniform(60, 90)
         self.kubelet.cannot_run = is_broken
         self.fix_superuser()
         self.store_password("first")
