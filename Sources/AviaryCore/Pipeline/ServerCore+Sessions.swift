@@ -76,15 +76,8 @@ extension ServerCore {
         return false
     }
 
-    /// Answers a client or a learner that resumes a valid session.
-    ///
-    /// A learner matches transactions with requests by session and xid, and some clients restart
-    /// their xids on each connection. The answer therefore waits until the session's earlier
-    /// transactions are applied, so that none of them can be mistaken for the result of a new
-    /// request. The move is logged for members that hold an earlier connection of the session.
-    ///
-    /// If it is not logged, a quorum confirms the leader, as for a sync. Deviation: in ZooKeeper, a
-    /// deposed leader accepts a session whose earlier write the new leader is about to commit.
+    /// Answers a client or a learner that resumes a valid session, once no earlier write of it can
+    /// still take effect. See docs/decisions/0035-connections-outlast-leaders.md.
     mutating func confirmSession(
         _ id: SessionID, for connection: ConnectionID? = nil, over link: LinkID? = nil
     ) {
