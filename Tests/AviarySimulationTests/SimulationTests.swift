@@ -46,7 +46,7 @@ struct SimulationTests {
             .readOnlySessions, .diskFaults, .endsWithoutList, .foreignDisks, .dataSetAside,
             .historiesGivenUp, .repairs, .interventions, .rollbacks, .lossesOfEveryCopy,
             .lossesToOtherHistories, .lossesByFounding, .lossesByRollback, .keeperRequests,
-            .listsEdited, .tornBatches,
+            .listsEdited, .tornBatches, .treesReloaded,
         ]
         return rare.contains(count)
     }
