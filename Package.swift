@@ -213,7 +213,7 @@ let package = Package(
             name: "aviary",
             dependencies: [
                 "AviaryAdmin", "AviaryServer", "AviaryShell", "AviaryTools", "AviarySimulation",
-                signals,
+                "CCrashReport", signals,
                 // SwiftPM completes the module aliases of Tests/Traits only for a product's direct dependencies.
                 "AviaryDigests",
             ],
@@ -266,6 +266,10 @@ let package = Package(
         .target(name: "CGlibc"),
         // Signals, fork and exec for `aviary lock`.
         .target(name: "CJob"),
+        // The handler of fatal signals, and a stack for it on every thread.
+        .target(
+            name: "CCrashReport",
+            linkerSettings: [.unsafeFlags(["-Xlinker", "--wrap=pthread_create"])]),
         // What is fuzzed, linked into tests and the fuzzer only.
         .target(
             name: "AviaryFuzzing",

@@ -43,6 +43,9 @@ jobs:
       - run: |
           docker build --tag "aviary:${GITHUB_REF_NAME#v}" --build-arg "AVIARY_COMMIT=${GITHUB_SHA::8}" \
             --file Packaging/Containerfile .
+          docker build --target symbols --output "$RUNNER_TEMP/symbols" --build-arg "AVIARY_COMMIT=${GITHUB_SHA::8}" \
+            --file Packaging/Containerfile .
+          mv "$RUNNER_TEMP/symbols/aviary.debug" "aviary-${GITHUB_REF_NAME#v}-image-$ARCHITECTURE.debug"
           docker save "aviary:${GITHUB_REF_NAME#v}" | gzip > "aviary-${GITHUB_REF_NAME#v}-image-$ARCHITECTURE.tar.gz"
         shell: bash
         env:
@@ -50,7 +53,7 @@ jobs:
       - uses: actions/upload-artifact@v4
         with:
           name: image-${{ matrix.architecture }}
-          path: aviary-*-image-*.tar.gz
+          path: aviary-*-image-*
           if-no-files-found: error
 
   publish:

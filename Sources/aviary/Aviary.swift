@@ -4,6 +4,7 @@ import AviaryServer
 import AviaryShell
 import AviarySystem
 import AviaryTools
+import CCrashReport
 
 @main
 struct Aviary: AsyncParsableCommand {
@@ -63,6 +64,7 @@ struct Aviary: AsyncParsableCommand {
     /// Like ArgumentParser's `main`, except that a usage error exits with status 2, as any invalid
     /// value does.
     static func main() async {
+        unsafe aviary_report_crashes(AviaryVersion.withCommit)
         do {
             var command = try parseAsRoot()
             if var command = command as? any AsyncParsableCommand {
@@ -71,6 +73,10 @@ struct Aviary: AsyncParsableCommand {
                 try command.run()
             }
         } catch {
+            if let help = HelpScreen.text(for: error) {
+                writeToStandardOutput(help + "\n")
+                exit()
+            }
             guard exitCode(for: error) == .validationFailure else { exit(withError: error) }
             let arguments = CommandLine.arguments.dropFirst()
             writeToStandardError(
@@ -95,7 +101,7 @@ struct Aviary: AsyncParsableCommand {
         // first wins.
         var meanings = parent.subcommands.map { (word: $0._commandName, line: $0._commandName) }
         if prefix == "aviary" {
-            meanings.append(("version", "--version"))
+            meanings += [("version", "--version"), ("start", "server")]
             meanings += ShellCommands.shellCommandNames.map { ($0, "shell \($0)") }
         }
         for group in parent.subcommands {
