@@ -25,6 +25,12 @@ package final class Output {
         endLine()
     }
 
+    /// Writes the bytes verbatim, without a newline.
+    package func write(_ bytes: [UInt8]) {
+        pending.append(contentsOf: bytes)
+        flush()
+    }
+
     /// One JSON value on a line of its own.
     package func json(_ write: (inout JSONWriter) -> Void) {
         var writer = JSONWriter()

@@ -9,20 +9,30 @@ struct Command: Sendable {
     let help: String
     let options: [CommandOption]
     let minimumArguments: Int
+    /// How many arguments the command uses. As in zkCli.sh, it ignores the rest; nil if it rejects
+    /// them instead.
+    let usedArguments: Int?
     let needsConnection: Bool
     let run: Run
 
     init(
         _ name: String, _ usage: String, _ help: String, options: [CommandOption] = [],
-        minimumArguments: Int = 0, needsConnection: Bool = true, _ run: @escaping Run
+        minimumArguments: Int = 0, usedArguments: Int? = 1, needsConnection: Bool = true,
+        _ run: @escaping Run
     ) {
         self.name = name
         self.usage = usage
         self.help = help
         self.options = options
         self.minimumArguments = minimumArguments
+        self.usedArguments = usedArguments
         self.needsConnection = needsConnection
         self.run = run
+    }
+
+    /// An option as it is typed. Long options have two hyphens, except zkCli.sh's in `reconfig`.
+    func spelling(of option: CommandOption) -> String {
+        (option.name.count == 1 || name == "reconfig" ? "-" : "--") + option.name
     }
 
     /// All commands, sorted by name, ignoring case.

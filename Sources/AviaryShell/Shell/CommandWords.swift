@@ -54,13 +54,6 @@ struct CommandOption: Sendable {
         self.help = help
         self.group = group
     }
-
-    /// The option as typed. ZooKeeper's own long options, such as `-add`, accept one hyphen or two.
-    var spelling: String {
-        (name.count == 1 || Self.classicWords.contains(name) ? "-" : "--") + name
-    }
-
-    private static let classicWords: Set<String> = ["file", "members", "add", "remove"]
 }
 
 /// A parsed command line: the options with their values, and the arguments.
@@ -91,7 +84,9 @@ struct Invocation: Sendable {
                 try take(word, &words)
             }
         }
-        if arguments.count < command.minimumArguments { throw .usage(command) }
+        // --file replaces the data, but not the path before it.
+        let minimum = has("file") ? min(1, command.minimumArguments) : command.minimumArguments
+        if arguments.count < minimum { throw .usage(command) }
     }
 
     private mutating func take(

@@ -13,6 +13,9 @@ final class Console {
     /// Whether standard error gets JSON objects too.
     var isJSON: Bool
 
+    /// Whether a person reads standard error, and not a script.
+    let showsErrorsOnTerminal = Descriptor.standardError.isTerminal
+
     nonisolated init(isJSON: Bool = false) {
         self.isJSON = isJSON
     }
@@ -24,6 +27,11 @@ final class Console {
     }
 
     func line(_ bytes: [UInt8]) { output.line(bytes) }
+
+    /// Writes exactly these bytes. A terminal also gets a newline, or the prompt would erase them.
+    func raw(_ bytes: [UInt8]) {
+        Descriptor.standardOutput.isTerminal ? output.line(bytes) : output.write(bytes)
+    }
 
     func json(_ write: (inout JSONWriter) -> Void) { output.json(write) }
 

@@ -91,19 +91,14 @@ final class Shell {
     }
 
     func execute(_ words: [String]) async throws(ShellError) {
-        guard let command = Command.named(words[0]) else {
-            if form != .json { console.error(Command.list) }
-            let hint = Spelling.closest(to: words[0], in: Command.all.map(\.name))
-                .map { "\nDid you mean '\($0)'?" }
-            throw ShellError(
-                "Command not found: Command not found \(words[0])\(hint ?? "")", exitCode: 127)
-        }
+        guard let command = Command.named(words[0]) else { throw unknownCommand(words[0]) }
         if words.dropFirst() == ["--help"] {
             try await execute(["help", command.name])
             return
         }
         let invocation = try Invocation(command, words[1...])
         if let form = invocation.form { self.form = form }
+        warnOfIgnoredArguments(invocation)
         if command.needsConnection {
             if session == nil && !settings.isInteractive { try connect(settings.connectString) }
             guard let session, !session.state.isFinal else {

@@ -23,8 +23,10 @@ package struct ShellCommand: AsyncParsableCommand {
                   One command, every path below /app.
               aviary shell --table ls /
                   For people; --json for programs.
-              aviary shell --quiet get /settings > settings
+              aviary shell get --raw /settings > settings
                   The data and nothing else.
+              aviary shell create --parents --file settings /app/settings
+                  A new node with a file's contents; --file - reads standard input.
               aviary shell watch /members -r
                   Print every change below /members as it comes.
               aviary shell -server zk1:2281 --ca ca.pem --cert app.pem
@@ -140,7 +142,8 @@ package struct ShellCommand: AsyncParsableCommand {
         settings.form = json ? .json : table ? .table : .plain
         settings.isInteractive = words.isEmpty
         let isTerminal = Terminal.isAttached
-        settings.isQuiet = quiet || (words.isEmpty && isTerminal)
+        let isRaw = words.first == "get" && words.contains("--raw")
+        settings.isQuiet = quiet || isRaw || (words.isEmpty && isTerminal)
         if !settings.isQuiet && settings.form == .plain {
             writeToStandardOutput("Connecting to \(server)\n")
         }

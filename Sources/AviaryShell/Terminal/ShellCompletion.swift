@@ -32,7 +32,7 @@ final class ShellCompletion {
         } else if prefix.hasPrefix("/") {
             await completePath(String(prefix), word, &found)
         } else if word.hasPrefix("-"), let command = Command.named(before[0]) {
-            let spellings = command.options.map(\.spelling) + ["--json", "--table"]
+            let spellings = command.options.map(command.spelling(of:)) + ["--json", "--table"]
             finish(&found, word, spellings.filter { $0.hasPrefix(word) }, ending: " ")
         }
         return found

@@ -20,7 +20,7 @@ extension Command {
             CommandOption("s", "print the node's stat afterwards"),
             CommandOption("v", "version", "only if the ACL has this version"),
             CommandOption("R", "of all nodes below, too"),
-        ], minimumArguments: 2
+        ], minimumArguments: 2, usedArguments: 2
     ) { shell, invocation async throws(ShellError) in
         let path = try invocation.path(0)
         let version = try invocation.version()
@@ -36,7 +36,8 @@ extension Command {
 
     private static let addauth = Command(
         "addauth", "scheme auth",
-        "Authenticates this session: 'addauth digest user:password'.", minimumArguments: 1
+        "Authenticates this session: 'addauth digest user:password'.", minimumArguments: 1,
+        usedArguments: 2
     ) { shell, invocation async throws(ShellError) in
         let credential = Array((invocation.argument(1) ?? "").utf8)
         try await shell.ask(.addAuth(scheme: invocation[0], credential))
@@ -44,7 +45,7 @@ extension Command {
     }
 
     private static let whoami = Command(
-        "whoami", "", "Prints this session's authenticated identities."
+        "whoami", "", "Prints this session's authenticated identities.", usedArguments: 0
     ) { shell, _ async throws(ShellError) in
         shell.answer(.identities(try await shell.ask(.whoAmI())))
     }

@@ -10,7 +10,7 @@ extension Command {
             CommandOption("c", "as a connect string for clients, and the version"),
             CommandOption("w", "set a one-time watch"),
             CommandOption("s", "print the node's stat, too"),
-        ]
+        ], usedArguments: 0
     ) { shell, invocation async throws(ShellError) in
         let path = Path("/zookeeper/config")
         let config: NodeData
@@ -40,7 +40,7 @@ extension Command {
             CommandOption("members", "list", "all members"),
             CommandOption("add", "list", "members to add or change"),
             CommandOption("remove", "list", "ids of members to remove"),
-        ]
+        ], usedArguments: nil
     ) { shell, invocation async throws(ShellError) in
         let config = try await shell.ask(try reconfiguration(invocation))
         if shell.form != .json { shell.console.line("Committed new configuration:") }
@@ -118,7 +118,7 @@ extension Command {
     }
 
     private static let version = Command(
-        "version", "", "Prints this shell's version.", needsConnection: false
+        "version", "", "Prints this shell's version.", usedArguments: 0, needsConnection: false
     ) { shell, invocation async throws(ShellError) in
         if !invocation.arguments.isEmpty { throw .usage(invocation.command) }
         shell.answer(

@@ -6,6 +6,8 @@ extension Command {
     static let nodeCommands = [create, set, delete]
 
     private static let maximumTTL: Int64 = 0xff_ffff_ffff
+    private static let dataGivenTwice = ShellError(
+        "Give the data either as an argument or with --file, not both.")
 
     private static let create = Command(
         "create", "[-s] [-e] [-c] [-t ttl] path [data] [acl]",
@@ -16,23 +18,28 @@ extension Command {
             CommandOption("c", "container: the server deletes it some time after its last child"),
             CommandOption(
                 "t", "ttl", "deleted once childless and unchanged for this many milliseconds"),
-        ], minimumArguments: 1
+            DataFile.option,
+            CommandOption("parents", "create missing parents: persistent, with the same ACL"),
+        ], minimumArguments: 1, usedArguments: 3
     ) { shell, invocation async throws(ShellError) in
         let (mode, ttl) = try createMode(invocation)
         let path = try invocation.path(0, isSequential: invocation.has("s"))
         if let ttl, ttl < 1 || ttl > maximumTTL {
             throw ShellError("ttl must be positive and cannot be larger than: \(maximumTTL)")
         }
+        let hasFile = invocation.has("file")
+        if hasFile && invocation.arguments.count > 2 { throw dataGivenTwice }
         var acl = ACL.openToAll
-        if let text = invocation.argument(2) {
+        if let text = invocation.argument(hasFile ? 1 : 2) {
             acl = ACLText.parse(text) { shell.console.error($0) }
             if acl.isEmpty { throw invalidACL(nil, shell) }
         }
+        let contents = try await DataFile.read(for: invocation, in: shell)
+        let data = contents ?? invocation.argument(1).map { Array($0.utf8) }
         do throws(ShellError) {
+            if invocation.has("parents") { try await shell.createParents(of: path, acl: acl) }
             let node = try await shell.ask(
-                .create(
-                    path, invocation.argument(1).map { Array($0.utf8) }, acl: acl, mode: mode,
-                    ttl: ttl.map { .milliseconds($0) }))
+                .create(path, data, acl: acl, mode: mode, ttl: ttl.map { .milliseconds($0) }))
             shell.answer(.created(node.path))
         } catch {
             if error.message.hasPrefix("Acl is not valid") { throw invalidACL(path, shell) }
@@ -79,12 +86,17 @@ extension Command {
             CommandOption("s", "print the node's stat afterwards"),
             CommandOption("v", "version", "only if the node has this version"),
             CommandOption("b", "the data is base64"),
-        ], minimumArguments: 2
+            DataFile.option,
+        ], minimumArguments: 2, usedArguments: 2
     ) { shell, invocation async throws(ShellError) in
         let path = try invocation.path(0)
-        var data = Array(invocation[1].utf8)
+        if invocation.has("file") && invocation.arguments.count > 1 { throw dataGivenTwice }
+        let contents = try await DataFile.read(for: invocation, in: shell)
+        var data = contents ?? Array(invocation[1].utf8)
         if invocation.has("b") {
-            guard let decoded = Base64.decode(invocation[1]) else {
+            // Files in base64 are usually wrapped.
+            let text = contents.map { String(decoding: $0, as: UTF8.self).filter { !$0.isNewline } }
+            guard let decoded = Base64.decode(text ?? invocation[1]) else {
                 throw ShellError("-b needs data in base64, and this is not")
             }
             data = decoded
@@ -111,6 +123,38 @@ extension Command {
 }
 
 extension Shell {
+    /// Creates the missing ancestors of `path`. Existing ones need not be readable.
+    fileprivate func createParents(of path: Path, acl: [ACL]) async throws(ShellError) {
+        let bytes = Array(path.description.utf8)
+        var missing: [Path] = []
+        for end in bytes.indices.dropFirst().reversed() where bytes[end] == UInt8(ascii: "/") {
+            let ancestor = Path(String(decoding: bytes[..<end], as: UTF8.self))
+            if try await exists(ancestor) { break }
+            missing.append(ancestor)
+        }
+        guard missing.isEmpty || acl.contains(where: { $0.permissions.contains(.create) }) else {
+            throw ShellError(
+                "--parents gives new parents the same ACL, so it must include the permission c")
+        }
+        for ancestor in missing.reversed() {
+            do throws(ShellError) {
+                let noData: [UInt8]? = nil
+                _ = try await ask(.create(ancestor, noData, acl: acl, mode: .persistent, ttl: nil))
+            } catch {
+                if error.code != .nodeExists { throw error }
+            }
+        }
+    }
+
+    private func exists(_ path: Path) async throws(ShellError) -> Bool {
+        do throws(ShellError) {
+            return try await stat(path, watched: false) != nil
+        } catch {
+            guard error.code == .noAuth else { throw error }
+            return true
+        }
+    }
+
     /// Prints a write's result. zkCli.sh prints the stat only with -s.
     func answerWrite(_ path: Path, _ stat: Stat, withStat: Bool) {
         if withStat || form != .plain { answer(.stat(path, stat)) }

@@ -14,10 +14,19 @@ extension Command {
             statOption, watchOption,
             CommandOption("b", "the data in base64"),
             CommandOption("x", "the data as hexadecimal numbers and ASCII"),
-        ], minimumArguments: 1
+            CommandOption("raw", "exactly the data's bytes, without a newline"),
+        ], minimumArguments: 1, usedArguments: 2
     ) { shell, invocation async throws(ShellError) in
         let isDeprecated = shell.complainOfOldForm(invocation, "get [-s] [-w] path")
         let path = try invocation.path(0)
+        if invocation.has("raw") {
+            let hasOthers = ["s", "w", "b", "x"].contains { invocation.has($0) }
+            if hasOthers || isDeprecated || shell.form != .plain {
+                throw ShellError("--raw cannot be combined with -s, -w, -b, -x, --json or --table")
+            }
+            shell.console.raw(try await shell.data(path, watched: false).data)
+            return
+        }
         let form: DataForm =
             invocation.has("b") ? .base64 : invocation.has("x") ? .hexDump : .text
         let data = try await shell.data(path, watched: invocation.has("w") || isDeprecated)
@@ -26,7 +35,7 @@ extension Command {
 
     private static let stat = Command(
         "stat", "[-w] path", "Prints when, how often and in which transactions a node changed.",
-        options: [watchOption], minimumArguments: 1
+        options: [watchOption], minimumArguments: 1, usedArguments: 2
     ) { shell, invocation async throws(ShellError) in
         let isDeprecated = shell.complainOfOldForm(invocation, "stat [-w] path")
         let path = try invocation.path(0)
@@ -46,7 +55,7 @@ extension Command {
             CommandOption("R", "recurse"),
             CommandOption("s", "stat"),
             CommandOption("w", "watch"),
-        ], minimumArguments: 0
+        ], minimumArguments: 0, usedArguments: 2
     ) { shell, invocation async throws(ShellError) in
         if invocation.has("?") {
             shell.console.line("usage: ls [options] path")

@@ -6,7 +6,8 @@ extension Command {
     static let sessionCommands = [close, connect, history, redo, quit, exit, help]
 
     private static let close = Command(
-        "close", "", "Ends the session, with its ephemeral nodes; 'connect' begins another."
+        "close", "", "Ends the session, with its ephemeral nodes; 'connect' begins another.",
+        usedArguments: 0
     ) { shell, _ async throws(ShellError) in
         await shell.session?.close()
     }
@@ -23,7 +24,8 @@ extension Command {
     }
 
     private static let history = Command(
-        "history", "", "Prints the last commands with their numbers.", needsConnection: false
+        "history", "", "Prints the last commands with their numbers.", usedArguments: 0,
+        needsConnection: false
     ) { shell, _ async throws(ShellError) in
         shell.console.lines(shell.history.recent)
     }
@@ -39,13 +41,13 @@ extension Command {
     }
 
     private static let quit = Command(
-        "quit", "", "Ends the shell.", needsConnection: false
+        "quit", "", "Ends the shell.", usedArguments: 0, needsConnection: false
     ) { shell, _ async throws(ShellError) in
         shell.isOver = true
     }
 
     private static let exit = Command(
-        "exit", "", "Ends the shell.", needsConnection: false
+        "exit", "", "Ends the shell.", usedArguments: 0, needsConnection: false
     ) { shell, _ async throws(ShellError) in
         shell.isOver = true
     }
@@ -81,7 +83,7 @@ extension Shell {
         console.line("\(console.bold(command.name)) \(usage)")
         console.line(command.help)
         for option in command.options {
-            let head = option.spelling + (option.value.map { " \($0)" } ?? "")
+            let head = command.spelling(of: option) + (option.value.map { " \($0)" } ?? "")
 
             console.line("  \(head.padded(to: 17)) \(option.help)")
         }

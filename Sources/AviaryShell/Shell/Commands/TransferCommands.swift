@@ -11,7 +11,7 @@ extension Command {
         "export", "[--base64] path [file]",
         "Writes a node and all below it as JSON lines, for 'import'; ephemeral nodes are left out.",
         options: [CommandOption("base64", "the format of version 0.1, with base64 in \"data\"")],
-        minimumArguments: 1
+        minimumArguments: 1, usedArguments: 2
     ) { shell, invocation async throws(ShellError) in
         let top = try invocation.path(0)
         let records = try await ExportedNode.read(shell, top)
@@ -31,7 +31,7 @@ extension Command {
             CommandOption("overwrite", "replace data and ACL of nodes that exist"),
             CommandOption("skip-counters", "do not advance the counters of sequential nodes"),
             CommandOption("dry-run", "make all checks, say what would be done, and change nothing"),
-        ], minimumArguments: 2
+        ], minimumArguments: 2, usedArguments: 2
     ) { shell, invocation async throws(ShellError) in
         let options = ImportPlan.Options(
             overwrites: invocation.has("overwrite"), skipsCounters: invocation.has("skip-counters"),

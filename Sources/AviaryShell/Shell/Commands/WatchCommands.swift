@@ -10,7 +10,8 @@ extension Command {
         "[-m mode] path # optional mode is one of [PERSISTENT, PERSISTENT_RECURSIVE] - default is "
             + "PERSISTENT_RECURSIVE",
         "Adds a persistent watch on a node or its subtree.",
-        options: [CommandOption("m", "mode", "PERSISTENT or PERSISTENT_RECURSIVE")]
+        options: [CommandOption("m", "mode", "PERSISTENT or PERSISTENT_RECURSIVE")],
+        usedArguments: nil
     ) { shell, invocation async throws(ShellError) in
         if invocation.arguments.count != 1 { throw .usage(invocation.command) }
         let kind: ShellWatches.Kind
