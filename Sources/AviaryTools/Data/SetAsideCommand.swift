@@ -50,16 +50,17 @@ struct SetAsideCommand: ParsableCommand {
         let output = Output()
         do throws(StorageError) {
             let now = Timestamp(milliseconds: Clock.wallMilliseconds)
-            let aside = try SetAside(try ServerDirectories(dataDir, logDir: logDir), at: now)
+            let directories = try ServerDirectories(dataDir, logDir: logDir)
+            let aside = try SetAside(directories, at: now)
             if !dryRun { try aside.carryOut() }
-            report(aside, output)
+            report(aside, in: directories.dataDir, output)
         } catch {
             throw ToolExit.because(error)
         }
         try output.finish()
     }
 
-    private func report(_ aside: SetAside, _ output: Output) {
+    private func report(_ aside: SetAside, in dataDir: String, _ output: Output) {
         let undo = aside.undo
         if json {
             output.json { write(aside, undo, &$0) }

@@ -22,8 +22,8 @@ struct EnsembleClient: Sendable {
     static let pollInterval = Duration.milliseconds(200)
     private static let retryLimit = Duration.seconds(30)
 
-    init(_ connection: AuthenticatedServers) throws {
-        probe = try ServerProbe(connection)
+    init(_ connection: AuthenticatedServers, arguments: [String] = []) throws {
+        probe = try ServerProbe(connection, arguments: arguments)
         options = try connection.options()
         // The member list is outside any chroot.
         options.server = probe.hosts.map(\.description).joined(separator: ",")

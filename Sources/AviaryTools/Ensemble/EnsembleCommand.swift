@@ -56,8 +56,18 @@ struct EnsembleStatusCommand: AsyncParsableCommand {
     @Flag(help: "Print one JSON object.")
     var json = false
 
+    @Argument(help: ArgumentHelp("The servers, instead of --server.", valueName: "server"))
+    var servers: [String] = []
+
+    /// This is the default subcommand, so a mistyped `remove` would otherwise pass for a server.
+    func validate() throws {
+        if let word = servers.first, !CommandLine.arguments.contains("status") {
+            throw ValidationError("Unexpected argument '\(word)'")
+        }
+    }
+
     func run() async throws {
-        let client = try EnsembleClient(connection)
+        let client = try EnsembleClient(connection, arguments: servers)
         var view = try await self.view(client)
         if view.split != nil {
             try await Task.sleep(for: ServerProbe.confirmationDelay)

@@ -1,0 +1,43 @@
+"""Commands that a newcomer guesses, or pastes from the help."""
+
+import os
+import subprocess
+import unittest
+
+import harness
+from harness import ensembles
+
+
+def aviary(*words):
+    environment = {**os.environ, "COLUMNS": "80"}
+    command = [harness.BIN / "aviary", *words]
+    return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60, check=False)
+
+
+class FirstCommands(unittest.TestCase):
+    def test_start_suggests_server(self):
+        self.assertIn("Did you mean 'aviary server'?", aviary("start").stderr)
+
+    def test_help_wraps_prose_but_not_examples(self):
+        for words in ((), ("--help",), ("init", "-h"), ("help", "init")):
+            overview = aviary(*words).stdout.partition("USAGE:")[0]
+            self.assertRegex(overview, r"\n  aviary init orders --servers zk1.example.* --closed-root\n")
+            self.assertNotRegex(overview, r"(?m)^(?!  aviary ).{81}")
+
+    def test_ensemble_status_takes_a_server_as_status_does(self):
+        ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
+        self.addCleanup(ensemble.stop)
+        ensemble.start()
+        self.assertIn("3 voters", aviary("ensemble", "status", ensemble[1].hosts).stdout)
+
+    def test_a_mistyped_ensemble_command_is_not_taken_for_a_server(self):
+        done = aviary("ensemble", "remvoe")
+        self.assertEqual(2, done.returncode)
+        self.assertIn("Did you mean 'aviary ensemble remove'?", done.stderr)
+
+    def test_set_aside_names_the_data_directory_and_not_the_configuration(self):
+        server = harness.Server()
+        self.addCleanup(server.stop)
+        server.start().client().create("/a")
+        server.kill()
+        self.assertIn(f"with nothing in {server.data}\n", aviary("data", "set-aside", server.configuration).stdout)
