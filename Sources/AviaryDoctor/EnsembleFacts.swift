@@ -261,6 +261,8 @@ package struct MemberSample: Sendable {
 /// A client's connection, from `cons`.
 package struct ConnectionLine: Sendable {
     package let address: String
+    /// The address with its port.
+    package let endpoint: String
     package let session: String?
     package let lastOperation: String?
     package let received: Int
@@ -273,6 +275,7 @@ package struct ConnectionLine: Sendable {
             let open = line.lastIndex(of: "("), slash < bracket
         else { return nil }
         let endpoint = line[line.index(after: slash)..<bracket]
+        self.endpoint = String(endpoint)
         address = String(endpoint[..<(endpoint.lastIndex(of: ":") ?? endpoint.endIndex)])
         var fields: [Substring: Substring] = [:]
         for part in line[line.index(after: open)...].split(whereSeparator: {

@@ -29,7 +29,7 @@ struct AdminRoleTests {
             ),
             ("POST", "login logout unlock lock", Caller.allCases),
             (
-                "GET", "children node below search export",
+                "GET", "children node owner below search export",
                 Array(Caller.allCases.dropFirst(enforcesLogins ? 1 : 0))
             ),
             ("POST", "create set acl delete", unlocked),

@@ -14,7 +14,7 @@ import Zab
 /// The console's JSON API, with ids as strings. A visitor who is not logged in has the same read
 /// access as an unauthenticated ZooKeeper client at the same address.
 struct ConsoleAPI: Sendable {
-    /// Longer data is truncated; use a client to read all of it.
+    /// Longer data is truncated, unless the request has `whole=true`.
     private static let maximumDataBytes = 64 << 10
     private static let maximumPageSize = 500
 
@@ -38,7 +38,8 @@ struct ConsoleAPI: Sendable {
         let core = monitor.read { core in
             (
                 mode: core.mode, serves: core.servesClients, zxid: core.tree.lastProcessedZxid,
-                nodes: core.tree.nodeCount, bytes: core.tree.approximateDataSize,
+                nodes: core.tree.nodeCount, znodeCount: core.znodeCount,
+                bytes: core.tree.approximateDataSize,
                 connections: core.connectionCount, sessions: core.sessionCount,
                 watches: core.watches.count,
                 requests: core.statistics.packetsReceived, waiting: core.outstandingCount
@@ -53,6 +54,7 @@ struct ConsoleAPI: Sendable {
                 ("watches", .number(core.watches)), ("requests", .number(core.requests)),
                 ("waiting", .number(core.waiting)), ("syncs", .number(disk.syncTimes.count)),
                 ("syncMilliseconds", .integer(disk.syncTimes.percentile(0.99))),
+                ("znodeCount", .number(core.znodeCount)),
                 ("logWritable", .bool(monitor.isLogWritable)),
                 ("uptime", .integer(monitor.uptimeMilliseconds)),
             ] + monitor.names)
@@ -87,7 +89,8 @@ struct ConsoleAPI: Sendable {
                     .string(
                         isAbsent
                             ? "There is no such node."
-                            : "The ACL of this node does not let you read it.")
+                            : "The ACL of this node does not let you read it. Log in as a user that it allows, or as the superuser."
+                    )
                 )
             ]), status: isAbsent ? .notFound : .forbidden)
     }
@@ -136,6 +139,23 @@ struct ConsoleAPI: Sendable {
     }
 
     func node(_ request: AdminRequest) -> AdminResponse {
+        let limit = request.value("whole") == "true" ? Int.max : Self.maximumDataBytes
+        return withNode(request) { .json(Self.json(of: $0, at: $1, maximumDataBytes: limit)) }
+    }
+
+    /// Looks for the owner of an ephemeral node on every member.
+    func owner(_ request: AdminRequest, _ survey: MemberSurvey) -> AdminResponse {
+        withNode(request) { node, _ in
+            let owner = node.stat.ephemeralOwner
+            guard owner != 0 else { return .error("This node is not ephemeral.", .conflict) }
+            return survey.response(OwnerReport(session: SessionID(owner)).json)
+        }
+    }
+
+    /// Calls `body` if the requested node exists and the visitor may read it.
+    private func withNode(
+        _ request: AdminRequest, _ body: (NodeView, Path) -> AdminResponse
+    ) -> AdminResponse {
         let path = Path(request.value("path") ?? "/")
         let own = identities(request)
         let found = monitor.read { core -> Result<NodeView, ZooKeeperError> in
@@ -146,13 +166,13 @@ struct ConsoleAPI: Sendable {
             }
         }
         do throws(ZooKeeperError) {
-            return .json(Self.json(of: try found.get(), at: path))
+            return body(try found.get(), path)
         } catch {
             return refusal(error)
         }
     }
 
-    private static func json(of node: NodeView, at path: Path) -> JSON {
+    private static func json(of node: NodeView, at path: Path, maximumDataBytes: Int) -> JSON {
         let stat = node.stat
         let data = node.data ?? []
         var members: [(key: String, value: JSON)] = [

@@ -31,7 +31,16 @@ struct ConsoleAccounts: Sendable {
         return response
     }
 
+    private struct Unlock: Decodable {
+        let anonymous: Bool?
+    }
+
     func unlock(_ request: AdminRequest) -> AdminResponse {
+        if request.principal.login == nil, request.decodedBody(as: Unlock.self)?.anonymous == true,
+            mayUnlockAnonymously(request)
+        {
+            return admit(request, logins.addAnonymous(at: now))
+        }
         if let (reason, status) = request.principal.refusalToUnlock(settings) {
             return .error(reason, status)
         }
@@ -44,6 +53,19 @@ struct ConsoleAccounts: Sendable {
         return account(request)
     }
 
+    /// A visitor may skip the login only where a made-up digest user could log in, so skipping it
+    /// gives nobody more access.
+    private func mayUnlockAnonymously(_ request: AdminRequest) -> Bool {
+        guard !settings.isConsoleReadOnly, Self.refusalToLogIn(request) == nil,
+            request.principal.refusalOfNodes(by: monitor) == nil
+        else { return false }
+        let madeUp = monitor.read { core in
+            core.identities(
+                scheme: "digest", auth: Array("anonymous:".utf8), from: request.remote, own: [])
+        }
+        return madeUp?.isEmpty == false
+    }
+
     private func json(of principal: AdminPrincipal, _ request: AdminRequest) -> JSON {
         let names = principal.login?.identities ?? []
         let (isAdministrator, nodeCount) = monitor.read { core in
@@ -51,7 +73,8 @@ struct ConsoleAccounts: Sendable {
         }
         let snapshot = isAdministrator && settings.servesSnapshots
         return .object([
-            ("user", principal.login.map { .string($0.user) } ?? .null),
+            ("user", (principal.login?.user).map { JSON.string($0) } ?? .null),
+            ("mayUnlockAnonymously", .bool(mayUnlockAnonymously(request))),
             ("certificate", request.certificate.map { .string($0) } ?? .null),
             // The digest scheme accepts any password, so a digest identity does not count as
             // verified.

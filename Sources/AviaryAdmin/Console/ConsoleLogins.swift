@@ -8,7 +8,8 @@ import Synchronization
 /// memory.
 final class ConsoleLogins: Sendable {
     struct Login: Sendable {
-        let user: String
+        /// Nil for a visitor who unlocked writing without logging in.
+        let user: String?
         let identities: [Identity]
         /// The subject of the certificate used to log in; nil for a password login.
         let certificate: String?
@@ -46,7 +47,7 @@ final class ConsoleLogins: Sendable {
 
     /// - Returns: the value of the cookie.
     func add(
-        _ user: String, _ identities: [Identity], certificate: String? = nil,
+        _ user: String?, _ identities: [Identity], certificate: String? = nil,
         isProven: Bool = false, at now: Int64
     ) -> String {
         let token = Hexadecimal.secret(byteCount: Self.tokenByteCount)
@@ -65,6 +66,14 @@ final class ConsoleLogins: Sendable {
                 user: user, identities: identities, certificate: certificate, isProven: isProven,
                 usedAt: now)
         }
+        return token
+    }
+
+    /// Adds a login without identities, unlocked for writing.
+    /// - Returns: the value of the cookie.
+    func addAnonymous(at now: Int64) -> String {
+        let token = add(nil, [], at: now)
+        logins.withLock { $0[token]?.unlockedUntil = now + Self.unlockedMilliseconds }
         return token
     }
 

@@ -173,6 +173,12 @@ struct ConsoleWriting: Sendable {
     private static func response(to outcome: InProcessClient.Outcome) -> AdminResponse {
         switch outcome {
         case .done: .json(.object([]))
+        case .refused(.noAuth):
+            .json(
+                .object([
+                    ("error", .string(sentence(.noAuth))),
+                    ("advice", .string("Log in as a user that it allows, or as the superuser.")),
+                ]), status: .conflict)
         case .refused(let error): .error(sentence(error), .conflict)
         case .tooLarge: .error("This is larger than jute.maxbuffer allows.", .payloadTooLarge)
         case .noSession:

@@ -47,6 +47,7 @@ extension AdminRoute {
             Self(.POST, "/api/lock", .anyone, body: .small, accounts.lock),
             Self(.GET, "/api/children", .reader, api.children),
             Self(.GET, "/api/node", .reader, api.node),
+            Self(.GET, "/api/owner", .reader) { api.owner($0, survey) },
             Self(.GET, "/api/search", .reader, api.search),
             Self(.GET, "/api/export", .reader, api.export),
             Self(.GET, "/api/below", .reader, writing.below),

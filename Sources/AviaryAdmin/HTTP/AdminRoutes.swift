@@ -113,7 +113,9 @@ struct AdminRoutes: Sendable {
                 let reason =
                     isCommand
                     ? "Auth info is missing for the command"
-                    : "This is for administrators. Log in as one."
+                    : "This is for administrators. Log in as one. To create the first, set "
+                        + "DigestAuthenticationProvider.superDigest in zoo.cfg, or name a user with all "
+                        + "permissions in the ACL of /. See Administrators in docs/console.md."
                 return (reason, .unauthorized)
             }
             return (

@@ -29,8 +29,9 @@ async function request(address, options) {
     } catch {
         throw new Error('The server does not answer.');
     }
-    if (!response.ok) throw new Error((await response.json()).error);
-    return response;
+    if (response.ok) return response;
+    const {error, advice} = await response.json();
+    throw new Error(advice ? `${error} ${advice}` : error);
 }
 
 /** A server that is frozen or cut off closes no connection. */

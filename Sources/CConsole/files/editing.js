@@ -2,7 +2,7 @@ import {ask, send} from '/console/api.js';
 import {confirm, field, notice} from '/console/dialog.js';
 import {fill, h} from '/console/dom.js';
 import {count, decode, encode, text, visible} from '/console/format.js';
-import {allow} from '/console/login.js';
+import {account, allow} from '/console/login.js';
 
 const area = (value, properties) => {
     const element = h('textarea', {spellcheck: 'false', ...properties});
@@ -12,11 +12,11 @@ const area = (value, properties) => {
 
 const aclText = (acl) => acl.map(({scheme, id, permissions}) => `${scheme}:${id}:${permissions}`).join('\n');
 
+const parentOf = (path) => path.slice(0, path.lastIndexOf('/')) || '/';
 const nameOf = (path) => path.slice(path.lastIndexOf('/') + 1);
 
 /** A node's data to be edited: its text, and how its lines end. Null: it would not come back as it was. */
 function editable(node) {
-    if (node.isCut) return null;
     let whole;
     try {
         whole = new TextDecoder('utf-8', {fatal: true, ignoreBOM: true}).decode(decode(node.data));
@@ -33,10 +33,11 @@ function editable(node) {
  * The node as it is now, once writing is allowed; null: it is not. What was read before somebody logged in may lack
  * parts of its ACL.
  */
-async function begin(path) {
-    if (!await allow()) return null;
+async function begin(path, permission) {
+    // The parent's ACL decides who may delete a node.
+    if (!await allow(permission === 'd' ? parentOf(path) : path, permission)) return null;
     try {
-        return await ask('node', {path});
+        return await ask('node', {path, whole: permission === 'w'});
     } catch (error) {
         return await notice(visible(path), error.message) || null;
     }
@@ -44,12 +45,12 @@ async function begin(path) {
 
 /** Each resolves with whether something was written. */
 export async function editData(path) {
-    const node = await begin(path);
+    const node = await begin(path, 'w');
     if (!node) return false;
     const found = editable(node);
     if (!found) {
         return notice(visible(node.path),
-            'This data is binary, too large, or has mixed line endings. Set it with aviary shell.');
+            'This data is binary, or has mixed line endings. Replace it with: aviary shell set --file FILE PATH');
     }
     const own = area(found.plain, {'aria-label': 'Data', class: 'data', rows: 16, autofocus: true});
     const theirs = h('div');
@@ -58,7 +59,7 @@ export async function editData(path) {
         try {
             await send('set', {path: node.path, data: encode(own.value.replaceAll('\n', found.end)), version});
         } catch (error) {
-            const now = await ask('node', {path: node.path}).catch(() => null);
+            const now = await ask('node', {path: node.path, whole: true}).catch(() => null);
             if (!now || now.version === version) throw error;
             version = now.version;
             fill(theirs, h('pre', {class: 'data', 'aria-label': 'Current data'}, text(decode(now.data)) ?? 'Binary data'));
@@ -69,35 +70,35 @@ export async function editData(path) {
 }
 
 export async function editACL(path) {
-    const node = await begin(path);
+    const node = await begin(path, 'a');
     if (!node) return false;
     const list = area(aclText(node.acl), {'aria-label': 'ACL', rows: Math.max(4, node.acl.length + 1), autofocus: true});
     return confirm(`ACL of ${visible(node.path)}`, [
         list,
         h('p', {class: 'dim'}, 'One entry per line. c creates and d deletes children, r reads, w writes, a sets the ACL. '
-            + 'auth::cdrwa stands for you.'),
+            + (account.user ? 'auth::cdrwa stands for you.' : '')),
     ], 'Save', () => send('acl', {path: node.path, acl: list.value, version: node.aclVersion}), {wide: true});
 }
 
 /** Resolves with the path of the new node, or null. */
 export async function addChild(parent) {
-    if (!await allow()) return null;
+    if (!await allow(parent, 'c')) return null;
     // A parent's ACL may allow creating and not reading, or hide its password hashes.
     const known = await ask('node', {path: parent}).then(({acl}) => acl, () => []);
     const isUsable = known.length > 0 && !known.some(({scheme, id}) => scheme === 'digest' && id.endsWith(':x'));
     const name = h('input', {required: true, spellcheck: 'false', autocomplete: 'off', autofocus: true});
     const content = area('', {rows: 8});
-    const list = area(isUsable ? aclText(known) : 'auth::cdrwa', {class: 'acl', rows: Math.max(2, known.length)});
+    const list = area(isUsable ? aclText(known) : account.user ? 'auth::cdrwa' : '', {class: 'acl', rows: Math.max(2, known.length)});
     const path = () => `${parent === '/' ? '' : parent}/${name.value}`;
     const isDone = await confirm(`Add a child to ${visible(parent)}`, [
         field('Name', name), field('Data', content),
-        field(isUsable ? 'ACL, copied from the parent; auth::cdrwa is only you' : 'ACL; auth::cdrwa is only you', list),
+        field(`ACL${isUsable ? ', copied from the parent' : ''}${account.user ? '; auth::cdrwa is only you' : ''}`, list),
     ], 'Create', () => send('create', {path: path(), data: encode(content.value), acl: list.value}), {wide: true});
     return isDone ? path() : null;
 }
 
 export async function deleteNode(path) {
-    const node = await begin(path);
+    const node = await begin(path, 'd');
     if (!node) return false;
     let below = 0;
     try {

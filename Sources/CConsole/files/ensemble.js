@@ -121,7 +121,7 @@ export function ensemble(page) {
             const rate = rates.length ? Math.round(rates.at(-1).value).toLocaleString('en') : '–';
             const facts = [
                 ['Requests per second', rate], ['Connections', state.connections.toLocaleString('en')],
-                ['Nodes', state.nodes.toLocaleString('en')], ['Data', bytes(state.bytes)],
+                ['Nodes', state.znodeCount.toLocaleString('en')], ['Data', bytes(state.bytes)],
                 ['Watches', state.watches.toLocaleString('en')],
                 ['fsync p99', state.syncs ? `${state.syncMilliseconds} ms` : '–'],
             ];

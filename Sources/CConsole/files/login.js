@@ -16,7 +16,7 @@ function show() {
     const isUnlocked = unlockedFor() > 0;
     accountButton.classList.toggle('mark', isUnlocked);
     accountButton.title = isUnlocked ? `Writing is unlocked for ${duration(unlockedFor())}` : '';
-    fill(accountButton, account.user ? h('bdi', {}, visible(account.user)) : 'Log in', isUnlocked && h('span', {}, ' (unlocked)'));
+    fill(accountButton, account.user ? h('bdi', {}, visible(account.user)) : isUnlocked ? 'Anonymous' : 'Log in', isUnlocked && h('span', {}, ' (unlocked)'));
 }
 
 function take(answer) {
@@ -54,7 +54,8 @@ async function logIn() {
         account.certificate && h('p', {}, h('button',
             {type: 'button', class: 'do certificate', autofocus: true, onclick: byCertificate},
             `Log in as ${visible(account.certificate)}`)),
-        h('p', {class: 'dim'}, `${account.certificate ? 'Or use' : 'Use'} a digest or SASL user.`),
+        h('p', {class: 'dim'}, `${account.certificate ? 'Or use' : 'Use'} a digest or SASL user.`,
+            account.mayUnlockAnonymously && ' You need no login to change nodes whose ACL lets everybody do so.'),
         field('User', user), field('Password', password),
     ], 'Log in', async () => {
         take(await send('login', {user: user.value, password: password.value}));
@@ -66,18 +67,30 @@ async function logIn() {
 }
 
 const unlock = () => confirm('Unlock writing?',
-    h('p', {}, `For 10 minutes this browser can change what the ACLs let ${visible(account.user)} change.`), 'Unlock', async () => take(await send('unlock')));
+    h('p', {}, `For 10 minutes this browser can change what the ACLs let ${visible(account.user ?? 'everybody')} change.`),
+    'Unlock', async () => take(await send('unlock', {anonymous: !account.user})));
 
-/** Has somebody log in and unlock, as far as it is needed; resolves with whether writing is allowed now. */
-export async function allow() {
+/** Whether a visitor can use a permission on a node without logging in. */
+async function isOpen(path, permission) {
+    if (!path || !account.mayUnlockAnonymously) return false;
+    const {acl} = await ask('node', {path}).catch(() => ({acl: []}));
+    return acl.some(({scheme, permissions}) => scheme === 'world' && permissions.includes(permission));
+}
+
+/**
+ * Has somebody log in and unlock, as far as it is needed; resolves with whether writing is allowed now.
+ * There is no login if the ACL of `path` gives everybody `permission`, a letter of cdrwa.
+ */
+export async function allow(path, permission) {
     if (account.readOnly) return false;
-    if (!account.user && !await logIn()) return false;
+    if (!account.user && !await isOpen(path, permission) && !await logIn()) return false;
     return unlockedFor() > 0 || unlock();
 }
 
 function open() {
-    if (!account.user) return logIn();
-    const known = account.superuser ? 'The superuser bypasses all ACLs.'
+    if (!account.user && unlockedFor() <= 0) return logIn();
+    const known = !account.user ? 'You can change what the ACLs let everybody change.'
+        : account.superuser ? 'The superuser bypasses all ACLs.'
         : account.nodes ? `The ACLs of ${count(account.nodes, 'node')} name this user.`
             : account.verified ? 'No ACL names this user yet.'
                 : 'No node knows this user with this password.';
@@ -87,12 +100,13 @@ function open() {
         box.close();
     };
     const box = h('dialog', {onclose: () => box.remove()},
-        h('h1', {}, visible(account.user)), h('p', {class: 'dim'}, known),
+        h('h1', {}, visible(account.user ?? 'Anonymous')), h('p', {class: 'dim'}, known),
         h('div', {class: 'choices'},
             !account.readOnly && h('button', {class: 'quiet', onclick: act(isUnlocked ? 'lock' : 'unlock')},
                 isUnlocked ? `Lock writing (${duration(unlockedFor())} left)` : 'Unlock writing for 10 minutes'),
             account.snapshot && h('a', {class: 'quiet', href: account.snapshot, download: ''}, 'Download a snapshot'),
-            h('button', {class: 'quiet', onclick: act('logout')}, 'Log out'),
+            account.user ? h('button', {class: 'quiet', onclick: act('logout')}, 'Log out')
+                : h('button', {class: 'quiet', onclick: () => { box.close(); logIn(); }}, 'Log in'),
             h('button', {class: 'quiet', onclick: () => box.close()}, 'Close')));
     document.body.append(box);
     box.showModal();

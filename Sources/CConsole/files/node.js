@@ -50,6 +50,29 @@ const omissions = {
     passwordHashes: (number) => `the password hashes in ${count(number, 'ACL')} (seeing them needs the ADMIN permission)`,
 };
 
+function save(content, type, path, extension) {
+    const href = URL.createObjectURL(new Blob([content], {type}));
+    h('a', {href, download: `${path.slice(1).replaceAll('/', '-') || 'root'}.${extension}`}).click();
+    setTimeout(() => URL.revokeObjectURL(href), 60000);
+}
+
+const downloadData = (path) => ask('node', {path, whole: true}).then(
+    ({data}) => save(decode(data), 'application/octet-stream', path, 'bin'),
+    (error) => notice(`Cannot download ${visible(path)}`, error.message));
+
+/** Describes the owner of an ephemeral node, after asking the other members. */
+async function remoteOwner(node) {
+    try {
+        const {session, server, address, unexamined} = await ask('owner', {path: node.path});
+        if (address) return `session ${session} from ${visible(address)}, on ${server}; ephemeral`;
+        if (unexamined.length === 0) return `session ${session}, disconnected but not yet expired; ephemeral`;
+        return `session ${session}; ephemeral. It may be connected to ${unexamined.join(' or ')}. To list its clients, `
+            + 'a member must be reachable, run Aviary, and have cons in 4lw.commands.whitelist.';
+    } catch (error) {
+        return `session ${node.owner}; ephemeral. ${error.message}`;
+    }
+}
+
 /** Saves a subtree as a file for the shell's import, and says what it lacks. */
 async function download(path) {
     let lines;
@@ -58,9 +81,7 @@ async function download(path) {
     } catch (error) {
         return notice(`Cannot export ${visible(path)}`, error.message);
     }
-    const href = URL.createObjectURL(new Blob([lines], {type: 'application/jsonl'}));
-    h('a', {href, download: `${path.slice(1).replaceAll('/', '-') || 'root'}.jsonl`}).click();
-    setTimeout(() => URL.revokeObjectURL(href), 60000);
+    save(lines, 'application/jsonl', path, 'jsonl');
     const omitted = Object.entries(JSON.parse(lines.slice(0, lines.indexOf('\n'))).omitted ?? {});
     if (omitted.length === 0) return;
     notice('The export is incomplete', `It omits ${omitted.map(([kind, number]) => omissions[kind](number)).join('; ')}.`);
@@ -73,6 +94,21 @@ export function nodeView(written) {
     let shown = null;
     let past = null;
     let current = null;
+    let owner = {};
+
+    /** Keeps its element between redraws, so that the text does not flicker while other members are asked. */
+    function ownerOf(node) {
+        if (node.ownerAddress) return `session ${node.owner} from ${node.ownerAddress}; ephemeral`;
+        if (owner.session !== node.owner) {
+            owner = {session: node.owner, label: h('span', {}, `session ${node.owner}; ephemeral`)};
+        }
+        const asked = owner;
+        asked.pending ??= remoteOwner(node).then((text) => {
+            fill(asked.label, text);
+            asked.pending = null;
+        });
+        return asked.label;
+    }
 
     function draw(node) {
         current = node;
@@ -94,13 +130,12 @@ export function nodeView(written) {
                         draw(node);
                     }}, name)) : []), tools(node)),
             data.length ? h('pre', {class: 'data', tabindex: 0}, chosen[1]) : h('p', {class: 'dim'}, empty),
-            node.isCut ? h('p', {class: 'dim'}, 'Truncated to the first 64 KiB.') : null,
+            node.isCut ? h('p', {class: 'dim'}, 'Truncated to the first 64 KiB. ',
+                h('button', {class: 'quiet whole', onclick: () => downloadData(node.path)}, 'Download all of it')) : null,
             h('h2', {}, 'Access and watches'),
             h('dl', {class: 'facts'},
                 fact('Access', node.acl.map((entry) => h('div', {}, words(entry)))),
-                node.owner && fact('Owner', `session ${node.owner}`
-                    + (node.ownerAddress ? ` from ${node.ownerAddress}` : ', not connected to this server')
-                    + '; ephemeral'),
+                node.owner && fact('Owner', ownerOf(node)),
                 fact('Watched by', node.watchers.length
                     ? node.watchers.map((session) => h('div', {}, `session ${session}`))
                     : 'nobody on this server')),
@@ -119,7 +154,7 @@ export function nodeView(written) {
 
     const writingTools = (node) => [
         h('button', {class: 'quiet', onclick: edit}, 'Edit'),
-        h('button', {class: 'quiet', onclick: add}, 'Add child'),
+        !node.owner && h('button', {class: 'quiet', onclick: add}, 'Add child'),
         h('button', {class: 'quiet', onclick: () => editACL(node.path).then((is) => is && written(node.path))}, 'Edit ACL'),
         node.path !== '/' && h('button', {class: 'quiet', onclick: () => deleteNode(node.path)
             .then((is) => is && written(node.path, true))}, 'Delete')];
@@ -141,7 +176,7 @@ export function nodeView(written) {
         key(key) {
             if (!current || account.readOnly) return false;
             if (key === 'e') edit();
-            if (key === 'a') add();
+            if (key === 'a' && !current.owner) add();
             return 'ea'.includes(key);
         },
         async show(path) {

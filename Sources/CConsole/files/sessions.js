@@ -1,7 +1,7 @@
 import {ask, send} from '/console/api.js';
 import {confirm} from '/console/dialog.js';
 import {h, nodeLink, table} from '/console/dom.js';
-import {ago, count, duration, visible} from '/console/format.js';
+import {ago, count, visible} from '/console/format.js';
 import {account, allow} from '/console/login.js';
 
 async function close(row) {
@@ -59,7 +59,7 @@ export function sessions(page) {
             text: (row) => row.identities.filter((name) => !name.startsWith('ip:')).map(visible).join(', ')
                 || h('span', {class: 'dim'}, account.administrator ? 'anonymous' : 'hidden')},
         {title: 'Connected', value: (row) => -row.since, text: (row) => ago(row.since)},
-        {title: 'Session timeout', value: (row) => row.timeout, text: (row) => duration(row.timeout)},
+        {title: 'Session timeout', value: (row) => row.timeout, text: (row) => count(row.timeout / 1000, 'second')},
         {title: 'Requests', number: true, value: (row) => row.requests,
             text: (row) => row.requests.toLocaleString('en')},
         {title: 'Mean latency', number: true, value: (row) => row.latency, text: (row) => `${row.latency.toFixed(1)} ms`},
