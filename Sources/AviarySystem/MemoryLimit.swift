@@ -7,7 +7,7 @@ package struct MemoryLimit: Sendable {
         groups: (try? readTextFile("/proc/self/cgroup")) ?? "",
         mounts: (try? readTextFile("/proc/self/mountinfo")) ?? "")
 
-    /// The files that may hold a limit, innermost first.
+    /// The files that may hold a limit.
     package private(set) var files: [String] = []
 
     /// - Parameters:
@@ -21,12 +21,11 @@ package struct MemoryLimit: Sendable {
             guard fields.count == 3 else { continue }
             let isVersion2 = fields[1].isEmpty
             guard isVersion2 || Self.hasMemory(fields[1]) else { continue }
-            let names =
-                isVersion2
-                ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes", "memory.stat"]
+            let names = isVersion2 ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes"]
             for mount in mounts.split(separator: "\n") {
-                files += Self.directories(of: fields[2], in: mount, isVersion2: isVersion2)
-                    .flatMap { directory in names.map { "\(directory)/\($0)" } }
+                let directories = Self.directories(of: fields[2], in: mount, isVersion2: isVersion2)
+                files += directories.flatMap { directory in names.map { "\(directory)/\($0)" } }
+                if !isVersion2, let own = directories.first { files.append("\(own)/memory.stat") }
             }
         }
     }

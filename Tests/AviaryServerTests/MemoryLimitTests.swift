@@ -31,10 +31,16 @@ struct MemoryLimitTests {
             limit.files == ["limit_in_bytes", "stat"].map { "/sys/fs/cgroup/memory/memory.\($0)" })
     }
 
+    @Test func `only the innermost cgroup's statistics are read`() {
+        let limit = MemoryLimit(
+            groups: "4:memory:/pod/a1", mounts: "40 36 0:36 / /m ro - cgroup cgroup rw,memory")
+        #expect(limit.files.filter { $0.hasSuffix("stat") } == ["/m/pod/a1/memory.stat"])
+    }
+
     @Test func `the cgroup v1 limit of an ancestor outside the mount is found`() throws {
-        let mount = FileManager.default.temporaryDirectory.path + "/aviary-\(UUID())"
-        try FileManager.default.createDirectory(atPath: mount, withIntermediateDirectories: false)
-        defer { try? FileManager.default.removeItem(atPath: mount) }
+        let directory = try TemporaryDirectory()
+        defer { withExtendedLifetime(directory) {} }
+        let mount = directory.path
         try "cache 1\nhierarchical_memory_limit 4096\n".write(
             toFile: mount + "/memory.stat", atomically: false, encoding: .utf8)
         let mounts = "40 36 0:36 /pod/a1 \(mount) ro - cgroup cgroup rw,memory"
