@@ -13,7 +13,8 @@ struct PodSurveyTests {
 
     /// - Parameters:
     ///   - pods: a letter for each pod, whose ids begin at 1. `s` serves, `t` serves and terminates,
-    ///     `c` also has the claim, `l` runs without a leader, `x` is silent, and `-` has no name.
+    ///     `c` also has the claim, `l` runs without a leader, `e` also without data, `x` is silent,
+    ///     and `-` has no name.
     ///   - lists: the length of each pod's list, if it is not the number of pods.
     private static func survey(
         _ pods: String, voters: Int? = nil, lists: [Int]? = nil,
@@ -25,7 +26,7 @@ struct PodSurveyTests {
             (agent.isStopping, agent.hasClaim) = ("tc".contains(letter), letter == "c")
             change(ordinal, &agent)
             let report = PodStatus.Report(
-                role: letter == "l" ? "looking" : "follower",
+                role: "le".contains(letter) ? "looking" : "follower", empty: letter == "e",
                 membership: .init(version: 1, members: ids, voters: ids), agent: agent)
             let status =
                 "x-".contains(letter)
@@ -66,7 +67,8 @@ struct PodSurveyTests {
     }
 
     @Test(arguments: [
-        ("sss", 3, true), ("lxx", 3, false), ("xxx", 3, true), ("s", 1, false), ("s", 3, true),
+        ("sss", 3, true), ("lxx", 3, false), ("xxx", 3, false), ("s", 1, false), ("s", 3, true),
+        ("eex", 3, false), ("x", 1, false), ("ee-", 3, true), ("---", 3, true), ("ssx", 3, true),
     ])
     func `pods without volumes are replaced only if no data is lost`(
         pods: String, count: Int, isAllowed: Bool
@@ -85,7 +87,8 @@ struct PodSurveyTests {
     @Test func `a scaled-away pod that the quorum needs waits until its vote is removed`() throws {
         let lists = [3, 3, 3, 5, 5]
         #expect(
-            try Self.survey("ssx-t", lists: lists).obstacle(toStopping: Self.id(4)) != nil)
+            try Self.survey("ssx-t", lists: lists).obstacle(toStopping: Self.id(4))
+                == .needed(absent: [Self.id(2), Self.id(3)]))
         let removed = try Self.survey("ssx-t", voters: 3, lists: lists)
         #expect(removed.obstacle(toStopping: Self.id(4)) == nil)
     }
@@ -100,10 +103,13 @@ struct PodSurveyTests {
         #expect(survey.obstacle(toStopping: Self.id(2)) == nil)
     }
 
-    @Test(arguments: [("st-", [1, 3, 3]), ("ssst---", [3, 7, 7, 7, 7, 7, 7])])
-    func `force does not release a voter that is scaled away`(pods: String, lists: [Int]) throws {
+    @Test(arguments: [("st-", [1, 3, 3], [2]), ("ssst---", [3, 7, 7, 7, 7, 7, 7], [4, 5, 6])])
+    func `force does not release a voter that is scaled away`(
+        pods: String, lists: [Int], absent: [Int]
+    ) throws {
         let survey = try Self.survey(pods, lists: lists) { $1.isForced = $0 == 0 }
-        #expect(survey.obstacle(toStopping: Self.id(lists[0])) != nil)
+        #expect(
+            survey.obstacle(toStopping: Self.id(lists[0])) == .needed(absent: absent.map(Self.id)))
     }
 
     @Test func `a pod's stop is blocked when only three of five voters serve`() throws {
@@ -111,7 +117,8 @@ struct PodSurveyTests {
         for pods in states {
             let survey = try Self.survey(pods)
             for own in survey.ids where survey[own].isStopping && survey.servingVoters.count == 3 {
-                #expect(survey.obstacle(toStopping: own) != nil, "\(pods)")
+                let absent = survey.ids.filter { !survey[$0].isServing }
+                #expect(survey.obstacle(toStopping: own) == .needed(absent: absent), "\(pods)")
             }
         }
     }

@@ -32,7 +32,7 @@ replicaCount: 3
 
 rollout:
   # Accepts an outage: no restart is refused for the quorum's sake, and no pod waits before it restarts. Set it for
-  # one upgrade only.
+  # one upgrade only. With persistence.enabled=false, it also accepts losing the data.
   force: false
   # Lets a pod that the ensemble needs delete broken pods with an outdated template, so that they are replaced first.
   # Adds a Role for this release's pods, and gives them an API token.

@@ -62,7 +62,7 @@ struct ChartJobOptions: ParsableArguments {
             if try isLeftToAgents(survey) { return }
             let client = try EnsembleClient(connection(to: PodList(lines: lines).members))
             let run = try await EnsembleRun(
-                .apply(target(client.read().members)), client, allowsSingleVoter: true)
+                .apply(target(client.read().members)), client, allowsSingleVoter: survey.hasAgents)
             try run.announce(asJSON: false)
             try await run.carryOut(catchUpLimit: remaining, asJSON: false)
         }

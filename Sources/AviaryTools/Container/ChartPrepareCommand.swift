@@ -98,10 +98,11 @@ struct ChartPrepareCommand: AsyncParsableCommand {
             current.members.filter { pods.ids.contains($0.id) }
         } unless: { survey in
             let kept = survey.voters.filter(pods.ids.contains)
-            guard kept.count > 1 || survey.voters.count == 1 || isForced else {
+            guard kept.count > 1 || survey.voters.count == 1 || isForced && survey.hasAgents else {
+                let remedy = survey.hasAgents ? "set" : "first upgrade at this size, and then set"
                 throw ContainerError(
                     "an ensemble cannot shrink to one pod, whose volume would be the only copy; keep "
-                        + "replicaCount at 3 or more, or set rollout.force=true")
+                        + "replicaCount at 3 or more, or \(remedy) rollout.force=true")
             }
             let absent = kept.filter { !survey.staying.contains($0) }
             guard 2 * absent.count < kept.count else {

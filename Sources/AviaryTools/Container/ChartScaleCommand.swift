@@ -16,6 +16,10 @@ struct ChartScaleCommand: AsyncParsableCommand {
             try await job.reconfigure(pods) { _ in
                 pods.members
             } unless: { survey in
+                // Terminating pods may belong to a release that was just uninstalled.
+                guard !survey.staying.isEmpty else {
+                    throw EnsembleRefusal(reason: "only terminating pods serve")
+                }
                 guard survey.hasAgents, let reason = survey.difference else {
                     return survey.hasAgents
                 }

@@ -7,7 +7,7 @@ struct ChartStopCommand: AsyncParsableCommand {
         abstract: "End a terminating pod's wait, even if that costs the quorum.",
         discussion: "For kubectl exec. Exits with 1 if the pod is not terminating.")
 
-    /// Kubernetes never restarts a terminating pod's container, so this file cannot be stale.
+    /// Outlives a container that a failed probe restarts, so each new `PodAgent` removes it.
     static let marker = "/conf/stop"
 
     func run() async throws {

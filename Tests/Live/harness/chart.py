@@ -64,7 +64,8 @@ class ChartCase(unittest.TestCase):
         node = cast(harness.Server, self.kubelet)
         harness.servers.append(node)
         self.addCleanup(harness.servers.remove, node)
-        self.values: Object = {"minReadySeconds": 0, "preAllocSize": 64}
+        self.addCleanup(lambda: harness.stopped_logs.append(node.log_tail()))
+        self.values: Object = {"minReadySeconds": 0, "preAllocSize": 64, "hooks": {"timeoutSeconds": 100}}
         wait(lambda: self.kubelet.call("GET", "serviceaccounts/default"), "that the controllers run")
 
     def attempt(self, program: str, *words: object, text: str = "") -> subprocess.CompletedProcess[str]:

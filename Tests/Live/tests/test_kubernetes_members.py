@@ -113,6 +113,17 @@ class ThreePods(Voters, Passwords, variants.Plain):
         self.upgrade(replicaCount=1, rollout={"force": True})
         self.assert_converges(1)
 
+    def test_pods_without_agents_shrink_to_one_only_after_an_upgrade(self):
+        self.upgrade("--wait", chart=RELEASED_CHART)
+        self.start_workload()
+        self.assertIn("first upgrade at this size", self.refusal(replicaCount=1, rollout={"force": True}))
+        self.assertIn("the only voter", self.run_hook("scale", "failed", replicaCount=1, hooks={"timeoutSeconds": 1}))
+        self.assert_healthy(3)
+        self.upgrade("--wait", replicaCount=3, hooks={"timeoutSeconds": 100})
+        self.assert_converges(3)
+        self.upgrade(replicaCount=1, rollout={"force": True})
+        self.assert_converges(1)
+
     def test_the_hook_removes_the_votes_of_pods_that_will_not_wait(self):
         self.install(replicaCount=7, terminationGracePeriodSeconds=1, rollout={"force": True})
         for count in (3, 1):
@@ -175,6 +186,14 @@ class ThreePods(Voters, Passwords, variants.Plain):
         self.assertIn("the StatefulSet still has", self.run_hook(
             "scale", "failed", replicaCount=3, hooks={"timeoutSeconds": 5}))
         self.assert_healthy(5)
+
+    def test_terminating_pods_do_not_make_an_installation_succeed(self):
+        self.upgrade("--wait")
+        self.crash(0)
+        self.kubelet.held |= {pod.name for pod in self.kubelet.running()}
+        self.succeed("helm", "uninstall", "zk")
+        self.wait_for_log(2, "not stopping yet")
+        self.assertIn("failed post-install", self.try_upgrade("--install", hooks={"timeoutSeconds": 1}).stderr)
 
     def test_a_reinstallation_finds_its_volumes(self):
         self.upgrade(replicaCount=5)

@@ -1,5 +1,7 @@
 """Rollouts of the Helm chart while the ensemble is degraded or down, under a client that writes throughout."""
 
+import signal
+
 from harness import chart_variants as variants
 from harness import marks
 from harness.chart import APACHE_CHART, wait
@@ -116,6 +118,28 @@ class ThreePods(Rollouts, variants.Plain):
         pod.container.execute(*command)
         pod.thread.join()
         self.assertEqual(0, pod.container.process.returncode)
+
+    def test_a_stop_command_does_not_outlive_its_container(self):
+        self.install()
+        self.crash(0)
+        pod = self.pod(2)
+        # As after a failed liveness probe: the container restarts, and the pod keeps its volumes.
+        pod.container.signal(signal.SIGTERM)
+        self.assert_keeps_serving(pod)
+        pod.container.execute("aviary", "container", "stop")
+        wait(lambda: pod.restarts == 1 and "Mode" in self.workload.status(pod), "that the next container serves")
+        self.kubelet.call("DELETE", f"pods/{pod.name}")
+        pod.thread.join(TEARDOWN_SECONDS)
+        self.assertTrue(pod.thread.is_alive())
+        self.workload.progress()
+
+    def test_crashing_pods_without_volumes_count_as_copies(self):
+        self.install(persistence={"enabled": False}, resources=SMALL)
+        self.break_containers(is_small, 0, 1, 2)
+        self.assertIn("last copy", self.refusal(resources=LARGE, hooks={"timeoutSeconds": 1}))
+        self.kubelet.cannot_run = lambda _: False
+        self.workload.progress()
+        self.assertLessEqual(set(self.workload.acknowledged), self.workload.nodes(self.pod(0)))
 
     def test_an_upgrade_that_could_delete_the_last_copy_is_refused(self):
         self.install(persistence={"enabled": False})
