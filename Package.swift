@@ -169,14 +169,16 @@ let package = Package(
             ],
             swiftSettings: strict),
         .target(
-            name: "AviaryDoctor", dependencies: ["AviaryText", "Zab", "AviaryWire"],
+            name: "AviaryLoad", dependencies: ["AviaryCore", "AviaryWire"], swiftSettings: strict),
+        .target(
+            name: "AviaryDoctor", dependencies: ["AviaryLoad", "AviaryText", "Zab", "AviaryWire"],
             swiftSettings: strict),
         .target(
             name: "AviaryServer",
             dependencies: [
                 "AviaryConfiguration", "AviarySystem", "AviaryText", "AviaryTLS", "AviaryStorage",
                 "AviaryCore", "Zab", "AviaryDigests", "AviaryKerberos", "AviarySockets",
-                "AviaryWire", nioCore, nioPosix, heap, logging,
+                "AviaryLoad", "AviaryWire", nioCore, nioPosix, heap, logging,
             ],
             swiftSettings: strict),
         .target(
@@ -311,7 +313,7 @@ let package = Package(
         .testTarget(
             name: "AviaryCoreTests",
             dependencies: [
-                "AviaryCore", "Zab", "AviaryWire", "CGlibc",
+                "AviaryCore", "AviaryLoad", "Zab", "AviaryWire", "CGlibc",
                 nioCore,
             ], swiftSettings: relaxed),
         .testTarget(
@@ -364,7 +366,7 @@ let testable = [
     "AviaryWire", "AviaryTLS", "Zab", "AviaryCore", "AviaryStorage", "AviaryServer",
     "AviarySimulation", "AviaryClient", "AviaryRecipes", "AviaryText", "AviarySystem",
     "AviaryConfiguration", "AviaryDoctor", "AviaryAdmin", "AviaryCommandLine", "AviaryShell",
-    "AviaryTools",
+    "AviaryTools", "AviaryLoad",
 ]
 for target in package.targets where testable.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-enable-testing"]))

@@ -9,8 +9,8 @@ package enum FourLetterWordWhitelist: Sendable, Hashable {
     package static let unset = words([])
 
     package static let known: Set<String> = [
-        "conf", "cons", "crst", "dirs", "dump", "envi", "gtmk", "hash", "isro", "mntr", "ruok",
-        "srst", "srvr", "stat", "stmk", "wchc", "wchp", "wchs",
+        "conf", "cons", "crst", "dirs", "dump", "envi", "gtmk", "hash", "isro", "load", "mntr",
+        "ruok", "srst", "srvr", "stat", "stmk", "wchc", "wchp", "wchs",
     ]
 
     init(commaSeparated list: String) {

@@ -87,6 +87,8 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var admin = AdminConfiguration()
     /// The audit log's file; nil for the server's log.
     package var auditFile: String?
+    /// Empty if the command line decides.
+    package var minimumLogLevel = ""
 
     /// Uses ZooKeeper's defaults for all other settings.
     package init(dataDir: String, clientPort: Int, clientPortAddress: String? = nil) {

@@ -62,7 +62,8 @@ package struct ServerCore: ~Copyable, Sendable {
         at now: Now
     ) {
         self.settings = settings
-        context = StepContext(settings: settings, now: now)
+        context = StepContext(
+            settings: settings, now: now, load: LoadMeter(settings, seed: randomSeed))
         let access = AccessControl(settings, authentication)
         pipeline = WritePipeline(settings, access, for: tree)
         database = Database(tree, access, hashSeed: randomSeed)
@@ -135,6 +136,7 @@ package struct ServerCore: ~Copyable, Sendable {
             awaitReadOnly()
             drive(.started)
         case .persisted(let zxid):
+            context.load.syncs.notePersisted(zxid, at: now.monotonicMilliseconds)
             drive(.persisted(zxid))
         case .snapshotEnded:
             snapshotPolicy.ended()

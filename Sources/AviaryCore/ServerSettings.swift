@@ -39,7 +39,9 @@ package struct ServerSettings: Hashable, Sendable {
     /// Whether changes are reported for the audit log (`audit.enable`).
     package var audits = false
     package var connectionThrottle = ConnectionThrottleSettings()
-    /// The tenants, sorted by name; at most `Tenant.maximumCount`.
+    /// A request that takes this long is recorded as slow; 0 records none.
+    package var slowRequestThresholdMilliseconds: Int64 = 500
+    /// The tenants at the start, sorted by name; at most `Tenant.maximumCount`.
     package var tenants: [Tenant] = []
     /// Maximum number and total size of one connection's identities.
     package var maximumIdentities = 100

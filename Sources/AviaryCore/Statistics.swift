@@ -25,6 +25,8 @@ package struct Statistics: Sendable {
     package var backlogsDropped = 0
     /// Writes rejected because the tree has reached its memory limit.
     package var growthRefused = 0
+    /// Requests that took longer than `slowRequestThreshold`.
+    package var slowRequests = 0
     package var revalidations = 0
     /// Connections that were held when this member lost its leader, and those that were closed,
     /// at once or later.

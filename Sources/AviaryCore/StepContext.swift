@@ -10,6 +10,7 @@ struct StepContext: ~Copyable, Sendable {
     /// The driver's effects during a step; otherwise empty.
     var effects = StepEffects()
     var statistics = Statistics()
+    var load: LoadMeter
     /// The work done in this turn of a connection; see `ServerSettings.maximumTurnWork`.
     var turnWork = 0
 }

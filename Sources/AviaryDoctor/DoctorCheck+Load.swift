@@ -5,8 +5,7 @@ import Zab
 extension DoctorCheck {
     static let load = [
         largeAnswers, largeRequests, endlessSession, pauses, watches, connectionLimit, leaks,
-        uneven,
-        overload, descriptors, memory, fullTree,
+        uneven, overload, slowRequests, descriptors, memory, fullTree,
     ]
 
     /// Java clients reject longer replies, and servers reject longer requests.
@@ -159,7 +158,7 @@ extension DoctorCheck {
         ])
     }
 
-    private static let overload = ofValues("overload") { member, _ in
+    private static let overload = ofValues("overload") { member, facts in
         let isBusy = { (look: MemberSample) in
             look.value("outstanding_requests") ?? 0 > 10 && look.value("avg_latency") ?? 0 > 100
         }
@@ -167,7 +166,8 @@ extension DoctorCheck {
         let waiting = member.now.value("outstanding_requests") ?? 0
         return (
             .serious, "\(member.name) cannot keep up: \(waiting.whole) requests wait.",
-            "Check its fsync times, then find the busiest clients with the command cons."
+            facts.busiestClient.map { "\($0) aviary top shows more." }
+                ?? "Check its fsync times, then find the busiest clients with the command cons."
         )
     }
 

@@ -1,3 +1,4 @@
+package import AviaryLoad
 package import AviaryWire
 package import Zab
 
@@ -180,6 +181,8 @@ package struct MemberSample: Sendable {
     package var isWithoutQuorum = false
     /// From Aviary's `wait`: what a member without a leader is waiting for, and the remedy.
     package var waiting: String?
+    /// From Aviary's `load`.
+    package var load: LoadReport?
     /// Four letter words that failed for a reason other than the whitelist.
     package var failedWords: [String] = []
 

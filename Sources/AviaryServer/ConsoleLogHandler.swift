@@ -2,6 +2,19 @@ import AviarySystem
 import AviaryText
 import AviaryWire
 package import Logging
+import Synchronization
+
+/// The level of all copies of a logger, which a reload changes.
+package final class SharedLogLevel: Sendable {
+    private let level: Mutex<Logger.Level>
+
+    package init(_ level: Logger.Level) { self.level = Mutex(level) }
+
+    package var value: Logger.Level {
+        get { level.withLock { $0 } }
+        set { level.withLock { $0 = newValue } }
+    }
+}
 
 /// Writes each record as one line to standard error.
 ///
@@ -9,13 +22,19 @@ package import Logging
 ///
 /// Only the level is coloured, and only on a terminal whose user did not set `NO_COLOR`.
 package struct ConsoleLogHandler: LogHandler {
-    package var logLevel = Logger.Level.info
+    private var level: SharedLogLevel
+    /// Setting it detaches this copy from the shared level.
+    package var logLevel: Logger.Level {
+        get { level.value }
+        set { level = SharedLogLevel(newValue) }
+    }
     package var metadata: Logger.Metadata = [:]
     package var metadataProvider: Logger.MetadataProvider?
     private let isColored: Bool
 
     /// Decides once, at creation, whether to use colour.
-    package init() {
+    package init(level: SharedLogLevel = SharedLogLevel(.info)) {
+        self.level = level
         isColored = Descriptor.standardError.isColored
     }
 

@@ -82,7 +82,7 @@ package struct Server: Sendable {
             core.step(.started, at: now, into: &effects)
             if replayed > 0 { core.orderSnapshot(into: &effects) }
         }
-        lookAfter(driver, disk, on: loop)
+        lookAfter(driver, disk, words.monitor.loadRecorder, on: loop)
         reloadCertificates(tls, memberTLS, configuration, driver, on: loop, logger)
         do throws(LaunchError) {
             await InitialTreeWriter(words.monitor, on: loop, logger)?.start()
@@ -134,7 +134,7 @@ package struct Server: Sendable {
 
     /// Schedules the server's periodic housekeeping.
     private static func lookAfter(
-        _ driver: ServerDriver, _ disk: DiskThreads, on loop: any EventLoop
+        _ driver: ServerDriver, _ disk: DiskThreads, _ load: LoadRecorder, on loop: any EventLoop
     ) {
         driver.reportOversizedTree()
         MemoryWarning.start(on: loop, driver)
@@ -146,6 +146,7 @@ package struct Server: Sendable {
         }
         loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
             driver.reportMissingVoters()
+            load.record()
         }
     }
 

@@ -50,6 +50,9 @@ static const unsigned char watches_js[] = {
 static const unsigned char activity_js[] = {
 #embed "files/activity.js"
 };
+static const unsigned char load_js[] = {
+#embed "files/load.js"
+};
 static const unsigned char storage_js[] = {
 #embed "files/storage.js"
 };
@@ -89,6 +92,7 @@ static const struct {
     {"sessions.js", sessions_js, sizeof sessions_js},
     {"watches.js", watches_js, sizeof watches_js},
     {"activity.js", activity_js, sizeof activity_js},
+    {"load.js", load_js, sizeof load_js},
     {"storage.js", storage_js, sizeof storage_js},
     {"settings.js", settings_js, sizeof settings_js},
     {"compare.js", compare_js, sizeof compare_js},

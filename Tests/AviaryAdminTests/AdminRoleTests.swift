@@ -33,6 +33,8 @@ struct AdminRoleTests {
                 Array(Caller.allCases.dropFirst(enforcesLogins ? 1 : 0))
             ),
             ("POST", "create set acl delete", unlocked),
+            ("GET", "load", Caller.allCases),
+            ("POST", "/commands/shed /commands/shed_connections", administrators),
             ("POST", "close", [.unlockedSuperuser]),
             ("GET", "history compare /commands/snapshot /commands/snap", administrators),
             ("POST", "compare /commands/restore /commands/rest", administrators),

@@ -17,7 +17,7 @@ GROUPS = {
     "tools": """audit aviary_cshell bench command_line configurations crash_reports doctor doctor_healthy
         emergencies first_commands jobs shell_values
         keeper_move locks migrate operations previews process recovery_tools restore shell shell_editor
-        tools transfer tree""",
+        tools top transfer tree""",
     "console": "console console_* http_limits monitoring prometheus",
     "chart": "chart container kubernetes kubernetes_*",
     "examples": "example_libraries example_systems examples fault_matrix midonet midonet_packets",
@@ -27,7 +27,7 @@ GROUPS = {
 # These depend on default or short timeouts, and so does every class with `has_real_timeouts`.
 TIMED = """bursts doctor_healthy.HealthyAviary example_systems examples expiry fault_matrix holders init jobs
     kazoo.Recipes* kazoo.Sessions kazoo_suite large_and_slow large_site locks.Commands locks.Failures long_steps
-    manual.Pages midonet mixed_bulk_load releases.Recordings* service_faults short_campaigns tenants"""
+    manual.Pages midonet mixed_bulk_load releases.Recordings* service_faults short_campaigns tenants top.Large"""
 
 # CI runs everything else. These are expensive variations, most of them with several JVMs.
 NOT_IN_CI = """bench.AgainstApache bench.Workloads c_client_suite certificate_files.Members chains crash_reports.Release
@@ -36,7 +36,8 @@ NOT_IN_CI = """bench.AgainstApache bench.Workloads c_client_suite certificate_fi
     kazoo_suite.TLS.test_the_rest_* large_site lifecycle.Lifecycle locks.Contention long_steps
     member_security.Authenticated member_security.Encrypted midonet.ClusterServices operations.Membership
     midonet_packets.Container midonet_packets.Download midonet_packets.Monitor
-    migrate.Ensembles recipes.Recipes recovery_tools.FromInit restore.MixedMembers roundtrip.RoundTrip zkcli"""
+    migrate.Ensembles recipes.Recipes recovery_tools.FromInit restore.MixedMembers roundtrip.RoundTrip zkcli
+    top.Large top.Secured"""
 
 MARKERS = {
     **dict.fromkeys(GROUPS, "a group of live tests"),

@@ -7,7 +7,7 @@ import Zab
 /// The console's Settings page: the effective settings, and where each was set.
 struct SettingsReport {
     let monitor: Monitor
-    private var configuration: ServerConfiguration { monitor.settings }
+    private var configuration: ServerConfiguration { monitor.currentSettings }
 
     var json: JSON {
         let members = memberLines

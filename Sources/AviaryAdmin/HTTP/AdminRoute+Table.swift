@@ -35,6 +35,7 @@ extension AdminRoute {
             Self(.GET, "/api/events", .anyone, api.events),
             Self(.GET, "/api/ensemble", .anyone) { _ in survey.response(report.members) },
             Self(.GET, "/api/sessions", .anyone) { .json(api.sessions(for: $0.principal)) },
+            Self(.GET, "/api/load", .anyone, LoadSurvey(monitor).response),
             Self(.GET, "/api/watches", .anyone) { .json(api.watches(for: $0.principal)) },
             Self(.GET, "/api/storage", .anyone) { _ in StorageReport(monitor: monitor).response },
             Self(.GET, "/api/findings", .anyone) { _ in survey.response(report.findings) },
@@ -76,6 +77,7 @@ extension AdminRoute {
         )
         // Do not accept an upload if the restore will be refused anyway.
         let upload: Body = copies.refusalToRestore == nil ? .snapshot : .none
+        let shed = ShedCommand(monitor: monitor)
         return [
             Self(.GET, "\(root)/snapshot", .administrator, command: "snapshot", copies.snapshot),
             Self(.GET, "\(root)/snap", .administrator, command: "snapshot", copies.snapshot),
@@ -85,6 +87,12 @@ extension AdminRoute {
             Self(
                 .POST, "\(root)/rest", .administrator, body: upload, command: "restore",
                 copies.restore),
+            Self(
+                .POST, "\(root)/shed", .administrator, body: .small, command: ShedCommand.name,
+                shed.response),
+            Self(
+                .POST, "\(root)/shed_connections", .administrator, body: .small,
+                command: ShedCommand.name, shed.response),
             Self(.GET, root, .anyone, commands.response),
             Self(.GET, "\(root)/*", .anyone, commands.response),
         ]

@@ -43,13 +43,16 @@ struct AdminRoutes: Sendable {
         }
         let route = try route(for: request)
         if route.role == .probe { return route }
-        if case .json(let limit) = route.body {
-            if let refusal = browserGuard.refusal(ofWrite: request) {
-                throw route.refusal(refusal, .forbidden)
-            }
-            if request.announcedBytes > limit { throw .tooLarge(limit) }
+        // Apache's commands accept any content type.
+        if case .json = route.body, route.command == nil,
+            let refusal = browserGuard.refusal(ofWrite: request)
+        {
+            throw route.refusal(refusal, .forbidden)
         } else if request.method == .POST, let refusal = browserGuard.refusal(ofOrigin: request) {
             throw route.refusal(refusal, .forbidden)
+        }
+        if case .json(let limit) = route.body, request.announcedBytes > limit {
+            throw .tooLarge(limit)
         }
         request.principal = try authenticator.principal(of: request)
         if let (reason, status) = refusal(

@@ -42,16 +42,16 @@ extension ConfigurationKey {
             note: "Aviary's own key.")
         ConfigurationKey(
             "joinOnly", .boolean(\.bootstrap.joinOnly),
-            "Without data, this member waits for an existing ensemble, and never founds one.",
+            "Without data, this member waits for an existing ensemble, and never bootstraps one.",
             note: "Aviary's own key.")
         ConfigurationKey(
             "foundWithAllVoters", .boolean(\.bootstrap.foundWithAllVoters),
-            "Without data, this member helps to found an ensemble only once all voters are there.",
+            "Without data, this member helps to bootstrap an ensemble only once all voters are there.",
             note: "Aviary's own key.")
         ConfigurationKey(
             "foundingWait",
             .optionalMilliseconds(\.bootstrap.foundingWait),
-            "How long a majority of voters without data waits for the others before it founds an ensemble.",
+            "How long a majority of voters without data waits for the others before it bootstraps an ensemble.",
             default: "10000, or `initLimit` ticks if that is less", example: "10000",
             note: "Aviary's own key.")
         ConfigurationKey(

@@ -4,6 +4,18 @@ import AviaryCore
 extension ConfigurationKey {
     @KeyList static var monitoring: [ConfigurationKey] {
         ConfigurationKey(
+            "minimumLogLevel",
+            .oneOf(
+                \.minimumLogLevel,
+                ["trace", "debug", "info", "notice", "warning", "error", "critical"]),
+            "The lowest level that is logged. SIGHUP [reloads](top.md#reload-the-configuration) it.",
+            default: "`--log-level`", example: "debug", note: "Aviary's own key.")
+        ConfigurationKey(
+            "slowRequestThreshold",
+            .number(\.core.slowRequestThresholdMilliseconds, of: "milliseconds"),
+            "A request that takes this long is recorded as [slow](top.md#why-requests-are-slow). 0 records none.",
+            note: "Aviary's own key.")
+        ConfigurationKey(
             "admin.enableServer", .boolean(\.admin.isEnabled),
             "Whether metrics, health checks and Apache's admin commands are served by HTTP.")
         ConfigurationKey(

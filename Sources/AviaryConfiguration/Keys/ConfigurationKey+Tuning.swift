@@ -41,7 +41,7 @@ extension ConfigurationKey {
             "maxResponseCacheSize", .none("responses are not cached"),
             "How many responses are cached.")
         ConfigurationKey(
-            "maxGetChildrenResponseCacheSize", .none("responses are not cached"),
+            "maxGetChildrenResponseCacheSize", .none("the memory limit sizes this cache"),
             "How many lists of children are cached.")
         ConfigurationKey(
             "intBufferStartingSizeBytes", .none("Aviary chooses its buffers itself"),

@@ -19,6 +19,8 @@ package struct AuditEntry: Hashable, Sendable {
         case snapshot
         /// The tree was replaced.
         case restore
+        /// Connections were closed, so that their clients move.
+        case shed
     }
 
     package let operation: Operation

@@ -56,6 +56,8 @@ struct Connection: Sendable {
     var setWatchesCursor: SetWatchesCursor?
     var membership = TenantTable.Membership()
     var statistics = ConnectionStatistics()
+    /// The load since the last `LoadReading`.
+    var load = LoadCounts.newConnection
     /// Why this server is closing the connection, if it is.
     var end: ConnectionEnd?
 
@@ -90,6 +92,7 @@ struct Connection: Sendable {
         body: (inout JuteFields) -> Void = { _ in }
     ) {
         let header = ReplyHeader(xid: xid, zxid: zxid, error: error?.rawValue ?? 0)
+        if error != nil { load.errors += 1 }
         let start = reply.writerIndex
         reply.writeReply(header, byteCount: byteCount, body: body)
         countReply(zxid, bytes: reply.writerIndex - start, &context, arrivedAt: arrivedAt)

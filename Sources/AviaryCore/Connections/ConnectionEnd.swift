@@ -11,6 +11,8 @@ package enum ConnectionEnd: Hashable, Sendable {
     case roleChanged
     /// A test has blocked the session.
     case barred
+    /// An administrator is moving clients to other members.
+    case shed
 
     /// This learner's link to the leader lags so far that the session could expire unnoticed.
     case leaderLagging(milliseconds: Int64)
@@ -66,7 +68,7 @@ extension ConnectionEnd {
     /// Whether this is a normal close, which needs no report.
     var isOrdinary: Bool {
         switch self {
-        case .sessionOver, .movedOn, .roleChanged, .barred: true
+        case .sessionOver, .movedOn, .roleChanged, .barred, .shed: true
         // This close is reported separately, as a failed login.
         case .authenticationFailed: true
         default: false
@@ -77,7 +79,8 @@ extension ConnectionEnd {
     /// assumes that its session is alive.
     var discardsBacklog: Bool {
         switch self {
-        case .sessionOver, .movedOn, .roleChanged, .barred, .leaderLagging, .unreadReplies: true
+        case .sessionOver, .movedOn, .roleChanged, .barred, .shed, .leaderLagging, .unreadReplies:
+            true
         default: false
         }
     }

@@ -39,9 +39,9 @@ struct ConnectionFlow: Sendable {
     enum Waiting: Sendable {
         /// A write or a sync in flight, which is answered when it is committed.
         case inFlight(cost: Int)
-        /// A request that must see the effects of earlier requests on its connection, and the
-        /// expected size of its reply.
-        case frame([UInt8], expected: Int)
+        /// A request that must see the effects of earlier requests on its connection, with the
+        /// expected size of its reply and its time of arrival.
+        case frame([UInt8], expected: Int, since: Int64)
         /// A rejected request, whose error is sent after the replies to earlier requests.
         case refusal(xid: Int32, ZooKeeperError)
 
@@ -49,12 +49,12 @@ struct ConnectionFlow: Sendable {
         var cost: Int {
             switch self {
             case .inFlight(let cost): cost
-            case .frame(let frame, _): frame.count
+            case .frame(let frame, _, _): frame.count
             case .refusal: 0
             }
         }
 
-        var expectedReplyBytes: Int { if case .frame(_, let bytes) = self { bytes } else { 0 } }
+        var expectedReplyBytes: Int { if case .frame(_, let bytes, _) = self { bytes } else { 0 } }
     }
 
     /// Nil if every complete request has been taken from `input`.
@@ -63,6 +63,7 @@ struct ConnectionFlow: Sendable {
     private(set) var pausedAt: Int64 = 0
     /// Numbers the pauses, so that a `Waiter` from an earlier one is recognized.
     private(set) var pauseNumber: UInt32 = 0
+    var clock = WaitClock()
     var demand = Demand()
     /// The memory beyond its share that the next request has been granted.
     var grantedBytes = 0
@@ -121,9 +122,22 @@ struct ConnectionFlow: Sendable {
         if self.pause != nil, !isBlocked {
             buffers.progressAt += now.monotonicMilliseconds - max(pausedAt, buffers.progressAt)
         }
+        if clock.queuedBytes <= 0 || pause == nil {
+            (clock.queued, clock.queuedBytes) = (
+                Waits(), pause == nil ? 0 : max(1, input.byteCount)
+            )
+        } else if let ended = self.pause {
+            clock.queued = clock.queued.adding(
+                now.monotonicMilliseconds - pausedAt, for: WaitCause(ended))
+        }
         self.pause = pause
         pausedAt = now.monotonicMilliseconds
         pauseNumber &+= 1
+    }
+
+    @inline(__always)
+    mutating func beginWrite(at now: Now) {
+        if waiting.isEmpty { clock.awaitingSince = now.monotonicMilliseconds }
     }
 
     mutating func wait(_ next: Waiting) {

@@ -6,6 +6,10 @@ import Zab
 extension ConnectionTable {
     /// Recomputes the totals, and traps on a mismatch.
     func checkInvariants(proposalCount: Int) {
+        if count == 0 {
+            precondition(throttle.parkedCount == 0, "only connections wait")
+            precondition(throttle.outstandingCost == 0 && throttle.largeBytes == 0, "nothing waits")
+        }
         var cost = 0
         var parked = 0
         var inFlightCount = 0

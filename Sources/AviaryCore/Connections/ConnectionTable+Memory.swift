@@ -59,6 +59,11 @@ extension ConnectionTable {
         if report.hasProgressed || !self[slot].flow.isBlocked {
             self[slot].flow.buffers.progressAt = time
         }
+        if !self[slot].flow.isBlocked {
+            self[slot].flow.clock.blockedSince = time
+        } else if report.unsentBytes == 0, self[slot].flow.pause == nil {
+            self[slot].noteUnread(&context)
+        }
         self[slot].flow.buffers.reportedAt = time
         buffers.change(&slots[Int(slot)].flow.buffers, at: context.now) {
             $0.unsent = report.unsentBytes

@@ -13,6 +13,7 @@ extension ConnectionTable {
             self[slot].flow.overdue.isEmpty, self[slot].phase != .closing, !self[slot].flow.isHeld
         else { return takeBusyOutbox(of: slot, &context) }
         (self[slot].flow.isListed, self[slot].flow.isReading) = (false, true)
+        self[slot].load.bytesOut &+= self[slot].flow.outbox.readableBytes
         return Outbox(bytes: exchange(&self[slot].flow.outbox, with: ByteBuffer()), next: .read)
     }
 
@@ -36,6 +37,7 @@ extension ConnectionTable {
         } else if !self[slot].flow.buffers.isDiscarded {
             swap(&outbox.bytes, &self[slot].flow.outbox)
         }
+        self[slot].load.bytesOut += outbox.bytes.readableBytes
         return outbox
     }
 

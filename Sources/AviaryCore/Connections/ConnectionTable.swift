@@ -45,6 +45,7 @@ struct ConnectionTable: ~Copyable, Sendable {
     {
         if let end = refusal(of: remote, context.settings) {
             context.statistics.connectionsRejected += 1
+            context.load.add(.newConnection, to: LoadSource(host: remote.host))
             context.effects.notices.append(
                 .connectionEnded(EndedConnection(remote: remote, session: .none, end: end)))
             return nil
@@ -108,6 +109,10 @@ struct ConnectionTable: ~Copyable, Sendable {
 
     /// Removes a connection. Its slot stays reserved until `vacate` is called.
     mutating func remove(_ id: ConnectionID, _ context: inout StepContext) {
+        self[id.slot].noteUnanswered(&context)
+        var source = self[id.slot].loadSource
+        source.session = .none
+        context.load.add(self[id.slot].load, to: source)
         tenants.release(self[id.slot].membership)
         let hadRequests = !self[id.slot].flow.waiting.isEmpty
         defer { if hadRequests { openWindow(&context) } else { grantMemory(&context) } }

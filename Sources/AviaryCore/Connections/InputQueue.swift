@@ -21,6 +21,12 @@ struct InputQueue: Sendable {
     /// The bytes of the first frame that have yet to arrive.
     var missingBytes: Int { max(0, firstFrameBytes - byteCount) }
 
+    /// As much of the first frame as is contiguous, without its length.
+    var startOfFirstFrame: ByteBuffer? {
+        let length = min(head.readableBytes, firstFrameBytes) - Self.lengthBytes
+        return head.getSlice(at: head.readerIndex + Self.lengthBytes, length: length)
+    }
+
     private var firstFrameBytes: Int {
         Self.lengthBytes + Int(head.getInteger(at: head.readerIndex, as: Int32.self) ?? 0)
     }

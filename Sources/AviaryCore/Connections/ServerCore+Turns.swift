@@ -86,11 +86,18 @@ extension ServerCore {
             front = connections[slot].flow.input.front()
         }
         let frames = front ?? bytes
+        let (before, isNew) = (context.statistics.packetsReceived, connections[slot].phase == .new)
         let (consumed, obstacle) = takeFrames(in: frames.readableBytesSpan, on: slot, reply: &reply)
         swap(&reply, &connections[slot].flow.outbox)
         context.statistics.bytesReceived += consumed
         context.turnWork += exchange(&connections[slot].flow.unchargedWork, with: 0)
+        let count = context.statistics.packetsReceived - before
+        connections[slot].count(requests: count, byteCount: consumed, work: context.turnWork)
         if connections[slot].phase == .closing { return true }
+        if isQueued, consumed > 0 {
+            let taken = frames.readableBytesSpan.extracting(0..<consumed)
+            connections[slot].timeAdmission(of: taken, count: count, isHandshake: isNew, &context)
+        }
         if isQueued || consumed < bytes.readableBytes {
             if isQueued {
                 connections[slot].flow.input.removeFirst(consumed)
@@ -132,7 +139,9 @@ extension ServerCore {
                 let admission =
                     mayRefuse
                     ? connections.admission(of: frame, on: slot, database.access, &context) : .admit
-                if offset >= prefetched { prefetched = prefetch(bytes, from: offset) }
+                if offset >= prefetched {
+                    prefetched = tree.prefetch(requests: bytes, from: offset)
+                }
                 if range.count > SetWatchesCursor.sliceBytes,
                     database.applySliceOfSetWatches(
                         frame, admission, on: slot, reply: &reply, &connections, &context)
@@ -140,17 +149,23 @@ extension ServerCore {
                     return (offset, .turn)
                 }
                 context.statistics.packetsReceived += 1
-                connections[slot].statistics.received += 1
-                let replyStart = reply.writerIndex
-                switch connections[slot].phase {
+                let (replyStart, workBefore) = (reply.writerIndex, context.turnWork)
+                let phase = connections[slot].phase
+                switch phase {
                 case .established: try request(frame, admission, on: slot, reply: &reply)
                 case .new:
-                    context.turnWork += Self.workPerHandshake
+                    context.turnWork += Work.handshake
                     try handshake(frame, on: slot, reply: &reply)
                 case .establishing, .ending, .closing, .departed, .vacant: break
                 }
                 let moved = range.count + reply.writerIndex - replyStart
-                context.turnWork += Self.workPerFrame + moved / StepContext.bytesPerWork
+                context.turnWork += Work.frame + moved / StepContext.bytesPerWork
+                let work = context.turnWork &- workBefore
+                if context.load.sampler.selects(work: work) {
+                    connections[slot].sample(
+                        phase == .new ? .handshake : .request, frame, work: work, reply: &reply,
+                        from: replyStart, &context)
+                }
                 if hasTenants {
                     connections.tenants.charge(
                         requestBytes: moved, on: &connections.slots[Int(slot)], at: now)
@@ -162,15 +177,4 @@ extension ServerCore {
         }
         return (connections[slot].phase == .closing ? bytes.byteCount : offset, nil)
     }
-
-    /// - Returns: the offset after the requests whose nodes were prefetched.
-    @inline(never)
-    private func prefetch(_ bytes: RawSpan, from offset: Int) -> Int {
-        let batch = LookupBatch(bytes, from: offset, hasher: tree.hasher)
-        tree.prefetch(batch)
-        return batch.end
-    }
-
-    private static let workPerFrame = 8
-    private static let workPerHandshake = 100
 }

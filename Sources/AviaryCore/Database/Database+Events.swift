@@ -4,7 +4,7 @@ import NIOCore
 /// Sends the events of a committed transaction to the connections that watch them.
 extension Database {
     mutating func notifyOfEvents(
-        _ zxid: Zxid, isObserved: Bool, _ connections: inout ConnectionTable,
+        of header: TxnHeader, isObserved: Bool, _ connections: inout ConnectionTable,
         _ context: inout StepContext
     ) {
         var fired = WatchEvents()
@@ -12,13 +12,13 @@ extension Database {
         var batch = ByteBuffer()
         for event in fired.list {
             notify(
-                event.type, fired.path(of: event), event.acl, zxid, batch: &batch, &connections,
+                event.type, fired.path(of: event), event.acl, header, batch: &batch, &connections,
                 &context)
             if isObserved {
                 let path = Path(repairing: fired.path(of: event))
                 let audience = tree.audience(of: path, acl: event.acl)
                 context.effects.notices.append(
-                    .treeChanged(event.type, ByteString(path.bytes), zxid, audience))
+                    .treeChanged(event.type, ByteString(path.bytes), header.zxid, audience))
             }
         }
         deliver(&batch, &connections, &context)
@@ -32,7 +32,7 @@ extension Database {
     ///
     /// - Parameter batch: consecutive events with the same recipients, who share one copy.
     private mutating func notify(
-        _ type: WatchEventType, _ path: RawSpan, _ acl: [ACL], _ zxid: Zxid,
+        _ type: WatchEventType, _ path: RawSpan, _ acl: [ACL], _ header: TxnHeader,
         batch: inout ByteBuffer, _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
         watches.fire(type, at: path, into: &firedSlots)
@@ -51,10 +51,13 @@ extension Database {
         slots.removeAllForReuse()
         firedSlots = slots
         let start = batch.writerIndex
-        Self.writeNotification(type, path, zxid, to: &batch)
+        Self.writeNotification(type, path, header.zxid, to: &batch)
         for slot in batchSlots { connections[slot].statistics.sent += 1 }
         context.statistics.packetsSent += batchSlots.count
-        context.statistics.watchBytes += batchSlots.count * (batch.writerIndex - start)
+        let byteCount = batchSlots.count * (batch.writerIndex - start)
+        context.statistics.watchBytes += byteCount
+        context.load.add(
+            events: batchSlots.count, byteCount: byteCount, at: path, firedBy: header.session)
         if batch.readableBytes >= context.settings.outboxPieceBytes {
             deliver(&batch, &connections, &context)
         }

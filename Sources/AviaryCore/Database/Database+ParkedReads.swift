@@ -21,7 +21,10 @@ extension Database {
             expected = max(
                 expected, context.settings.maximumWaitingBytes / Self.maximumParkedMultiReads)
         }
-        connections.wait(.frame([UInt8](copying: frame), expected: expected), on: slot)
+        connections.wait(
+            .frame(
+                [UInt8](copying: frame), expected: expected,
+                since: context.now.monotonicMilliseconds), on: slot)
     }
 
     /// Answers the queued requests up to the connection's next write. If the client is slow to read
@@ -83,7 +86,7 @@ extension Database {
         parked: ConnectionFlow.Waiting, sharing shared: inout SharedReplies, on slot: UInt32,
         reply: inout ByteBuffer, _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
-        guard case .frame(let frame, _) = parked else {
+        guard case .frame(let frame, _, _) = parked else {
             return answer(parked: parked, on: slot, reply: &reply, &connections, &context)
         }
         let (xid, request) = (frame.prefix(4), frame.dropFirst(4))
@@ -125,9 +128,9 @@ extension Database {
         case .refusal(let xid, let error):
             connections[slot].writeReply(
                 xid, tree.lastProcessedZxid, error: error, to: &reply, &context)
-        case .frame(let frame, _):
+        case .frame(let frame, _, let since):
             var reader = JuteReader(frame.raw)
-            let start = reply.writerIndex
+            let (start, workBefore) = (reply.writerIndex, context.turnWork)
             do throws(WireError) {
                 let header = try RequestHeader(from: &reader)
                 if header.type == OpCode.closeSession.rawValue {
@@ -141,9 +144,20 @@ extension Database {
             } catch {
                 connections.close(slot, .malformed(error), &context)
             }
-            charge(
-                replyBytes: reply.writerIndex - start, for: frame.raw, on: slot, &connections,
-                &context)
+            let replyBytes = reply.writerIndex - start
+            charge(replyBytes: replyBytes, for: frame.raw, on: slot, &connections, &context)
+            // At least one unit, so that small replies and errors are sampled too.
+            let work = max(1, context.turnWork - workBefore)
+            if context.load.sampler.selects(work: work) {
+                connections[slot].sample(
+                    .reply, frame.raw, work: work, reply: &reply, from: start, &context)
+            }
+            let waited = context.now.monotonicMilliseconds - since
+            if waited >= context.load.slow.thresholdMilliseconds {
+                connections[slot].noteSlow(
+                    frame.raw, Waits().adding(waited, for: .earlierRequests),
+                    replyBytes: replyBytes, &context)
+            }
         }
     }
 

@@ -28,6 +28,7 @@ extension Database {
                 || !writeFeatureFlags(code, body, on: slot, to: &reply, &connections)
             {
                 reply.setInteger(error.rawValue, at: bodyStart - 4)
+                connections[slot].load.errors += 1
             }
         }
         reply.endFrame(start)

@@ -43,6 +43,15 @@ struct CommittedRecord: ~Escapable {
         return source.span(range)
     }
 
+    /// Copies the path for diagnostics; a multi has that of its first part.
+    func copyPath(as type: OpCode, to bytes: inout [UInt8]) {
+        if type.beginsWithPath {
+            RequestLabel.copy(path, to: &bytes)
+        } else if let part = multi?.parts.list.first, part.type.beginsWithPath {
+            RequestLabel.copy(path(of: part), to: &bytes)
+        }
+    }
+
     /// The size of the results in the reply to a multi.
     var resultsByteCount: Int {
         var byteCount = MultiHeader.byteCount

@@ -10,6 +10,7 @@ extension Connection {
     ) {
         switch result {
         case .done where record.multi != nil:
+            if case .failed? = record.multi?.results.first { load.errors += 1 }
             writeResults(caller, zxid, of: record, to: &reply, &context)
         case .done:
             writeReply(caller.xid, zxid, to: &reply, &context, arrivedAt: caller.arrivedAt)

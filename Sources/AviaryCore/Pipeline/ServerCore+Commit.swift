@@ -55,7 +55,7 @@ extension ServerCore {
         }
         if !database.checkDigest(digest, at: header.zxid, &context) { drive(.digestMismatch) }
         if database.events.areWanted {
-            database.notifyOfEvents(header.zxid, isObserved: isObserved, &connections, &context)
+            database.notifyOfEvents(of: header, isObserved: isObserved, &connections, &context)
         }
         if forwarded.count > 0, let write = forwarded.claim(header) {
             caller = InFlight.Caller(asked, write)

@@ -23,11 +23,6 @@ extension ServerCore {
         if connections.count == 0, database.abandonedWatches.isEmpty {
             precondition(watches.isEmpty, "only connections watch")
             precondition(watches.count == 0, "watches are counted")
-            precondition(
-                outstandingCount == pipeline.count + forwarded.count, "only connections wait")
-            precondition(
-                connections.throttle.outstandingCost == 0 && connections.throttle.largeBytes == 0,
-                "nothing waits")
         }
     }
 }

@@ -136,6 +136,7 @@ extension ServerCore {
     /// - Returns: whether a snapshot is due.
     mutating func log(_ proposal: Proposal) -> Bool {
         context.effects.disk.append(.append(proposal))
+        context.load.syncs.noteAppended(proposal.zxid, at: now.monotonicMilliseconds)
         return snapshotPolicy.isDue(
             afterAppending: proposal.bytes.readableBytes, operations: proposal.operationCount,
             nodes: tree.nodeCount)

@@ -9,7 +9,9 @@ extension ServerCore {
         _ caller: InFlight.Caller, _ header: TxnHeader, _ result: OperationResult,
         of record: borrowing CommittedRecord
     ) {
-        if header.type == .createSession { return complete(caller) { _, _, _ in } }
+        if header.type == .createSession {
+            return complete(caller, header.zxid, path: { _ in }, body: { _, _, _ in })
+        }
         if header.type == .error, case .failed(let code) = result,
             code == ZooKeeperError.sessionMoved.rawValue || caller.request == .createSession
         {
@@ -20,7 +22,9 @@ extension ServerCore {
             }
             return
         }
-        complete(caller) { core, reply, slot in
+        complete(caller, header.zxid) {
+            record.copyPath(as: header.type, to: &$0)
+        } body: { core, reply, slot in
             core.connections[slot].writeResult(
                 caller, header.zxid, result, of: record, to: &reply, &core.context)
         }
@@ -28,7 +32,10 @@ extension ServerCore {
     }
 
     mutating func completeSync(of path: ByteString?, for caller: InFlight.Caller) {
-        complete(caller) { core, reply, slot in
+        let bytes = path?.bytes ?? []
+        complete(caller, tree.lastProcessedZxid) {
+            RequestLabel.copy(bytes.raw, to: &$0)
+        } body: { core, reply, slot in
             core.connections[slot].writeReply(
                 caller.xid, core.tree.lastProcessedZxid, to: &reply, &core.context,
                 arrivedAt: caller.arrivedAt, byteCount: JuteFields.byteCount(of: path?.bytes)
@@ -40,7 +47,8 @@ extension ServerCore {
     /// requests queued behind it.
     @inline(__always)
     private mutating func complete(
-        _ caller: InFlight.Caller, body: (inout ServerCore, inout ByteBuffer, UInt32) -> Void
+        _ caller: InFlight.Caller, _ zxid: Zxid, path: (inout [UInt8]) -> Void,
+        body: (inout ServerCore, inout ByteBuffer, UInt32) -> Void
     ) {
         guard let id = caller.connection, connections.contains(id),
             connections[id.slot].phase != .closing
@@ -50,20 +58,25 @@ extension ServerCore {
         var reply = ByteBuffer()
         swap(&reply, &connections[slot].flow.outbox)
         if caller.request == .createSession {
+            connections[slot].timeCommit(of: caller, zxid, &context) { _ in }
             sessions.sessionCreated(on: slot, reply: &reply, &connections, &context)
         } else {
             context.statistics.waitingConnections.add(
                 Int64(connections.throttle.waitingConnectionCount))
             context.statistics.waitingRequests.add(Int64(connections[slot].flow.waiting.count))
-            guard case .inFlight? = connections.popWaiting(on: slot) else {
+            guard case .inFlight(let cost)? = connections.popWaiting(on: slot) else {
                 preconditionFailure("a connection waits for each of its writes in order")
             }
             let start = reply.writerIndex
             body(&self, &reply, slot)
+            let replyBytes = reply.writerIndex - start
+            connections[slot].timeCommit(of: caller, zxid, &context) {
+                ($0.requestBytes, $0.replyBytes) = (cost, replyBytes)
+                path(&$0.path)
+            }
             if !connections.tenants.isEmpty {
                 connections.tenants.charge(
-                    replyBytes: reply.writerIndex - start, on: &connections.slots[Int(slot)],
-                    at: now)
+                    replyBytes: replyBytes, on: &connections.slots[Int(slot)], at: now)
             }
             if connections[slot].flow.parkedCount > 0 {
                 database.answerWaiting(on: slot, reply: &reply, &connections, &context)

@@ -4,9 +4,6 @@ import NIOCore
 import Zab
 
 extension ServerCore {
-    /// The work charged for logging and applying a write, in addition to `workPerFrame`.
-    private static let workPerWrite = 24
-
     /// Handles a request on a connection whose session is established.
     @inline(__always)
     mutating func request(
@@ -38,7 +35,8 @@ extension ServerCore {
             try authenticator.sasl(header, reader, on: slot, reply: &reply, &connections, &context)
         case .write,
             .keeperWrite where connections[slot].dialect.hasExtensions:
-            context.turnWork += Self.workPerWrite
+            context.turnWork += Work.write
+            connections[slot].flow.beginWrite(at: now)
             write(header, reader, on: slot, reply: &reply)
         case .read,
             .keeperRead where connections[slot].dialect.hasExtensions:

@@ -38,6 +38,13 @@ extension DataTree {
         tenantEphemerals = tally
     }
 
+    /// - Parameter successors: the new id of each former tenant; nil if it is gone.
+    mutating func recountEphemerals(for subtrees: SubtreeTenants, successors: [Tenant.ID?]) {
+        let owners = tenantEphemerals.owners
+        countEphemerals(for: subtrees)
+        for (session, tenant) in owners { assign(session, to: successors[Int(tenant)]) }
+    }
+
     /// Charges all of a session's ephemeral nodes, existing and future, to this tenant.
     mutating func assign(_ session: SessionID, to tenant: Tenant.ID?) {
         let former = tenantEphemerals.owners[session]

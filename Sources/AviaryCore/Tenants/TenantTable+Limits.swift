@@ -171,7 +171,8 @@ extension TenantTable {
     mutating func checkWatchLimit(
         at path: RawSpan, on connection: borrowing Connection, _ watches: borrowing WatchTable
     ) throws(ZooKeeperError) {
-        guard watches.modes(at: path, slot: connection.id.slot).isEmpty,
+        guard watchRecountPosition == nil,
+            watches.modes(at: path, slot: connection.id.slot).isEmpty,
             !connection.identities.contains(.superUser)
         else { return }
         for id in pair(at: path, connection.membership).ids {

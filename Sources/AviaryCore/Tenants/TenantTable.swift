@@ -57,6 +57,9 @@ struct TenantTable: ~Copyable, Sendable {
     /// The tenants' identities in matching order: users, then addresses, then `world:anyone`.
     private let identities: [(identity: Identity, tenant: Tenant.ID)]
     var delays = Heap<Delay>()
+    /// How far the watches have been charged to reloaded tenants; nil once all have. Until then the
+    /// counts are wrong, and the limits on watches do not apply.
+    var watchRecountPosition: Int?
     /// The ephemeral changes that are proposed but not yet applied.
     private var proposals = Backlog<(zxid: Zxid, change: EphemeralChange)>()
     private(set) var proposedEphemerals = TenantCounts()
@@ -80,6 +83,32 @@ struct TenantTable: ~Copyable, Sendable {
         identities = named.sorted {
             (ranks[$0.0.scheme] ?? 0, $0.1) < (ranks[$1.0.scheme] ?? 0, $1.1)
         }
+    }
+
+    /// Afterwards no connection is counted or delayed.
+    ///
+    /// - Parameter successors: the new id of each former tenant; nil if it is gone.
+    mutating func replace(with tenants: [Tenant], successors: [Tenant.ID?]) {
+        var table = TenantTable(tenants)
+        for case (let account, let id?) in zip(accounts, successors) {
+            if account.tenant == table[id].tenant { table[id] = account }
+            table[id].usage = account.usage
+            table[id].usage.connections = 0
+        }
+        while let (zxid, change) = proposals.popFirst() {
+            let (added, removed) = (
+                change.added.compactMap { successors[Int($0)] },
+                change.removed.compactMap { successors[Int($0)] }
+            )
+            table.noteProposed(EphemeralChange(added: added, removed: removed), at: zxid)
+        }
+        table.watchRecountPosition = watchRecountPosition
+        self = table
+    }
+
+    /// The tenants by identity, in matching order.
+    var namedIdentities: [(identity: Identity, name: String)] {
+        identities.map { ($0.identity, self[$0.tenant].tenant.name) }
     }
 
     subscript(id: Tenant.ID) -> Account {

@@ -73,3 +73,13 @@ extension DataTree {
     @inline(never) @_optimize(none)
     private static func use(_ value: UInt64) {}
 }
+
+extension DataTree {
+    /// - Returns: the offset after the requests whose nodes were prefetched.
+    @inline(never)
+    func prefetch(requests bytes: RawSpan, from offset: Int) -> Int {
+        let batch = LookupBatch(bytes, from: offset, hasher: hasher)
+        prefetch(batch)
+        return batch.end
+    }
+}

@@ -28,6 +28,22 @@ package struct Reader: Sendable {
         return true
     }
 
+    /// The longest prefix of a path that this reader may be shown; at least the root. It ends at the
+    /// first missing node, whose ACL may have hidden its children before it was deleted.
+    package func discoverablePrefix(of path: [UInt8], in tree: borrowing DataTree) -> ArraySlice<
+        UInt8
+    > {
+        var shown = 1
+        for end in 0...path.count where end == path.count || path[end] == UInt8(ascii: "/") {
+            guard let id = end == 0 ? .root : tree.find(path.raw.extracting(0..<end)) else {
+                return path[..<end]
+            }
+            guard mayRead(tree.acl(of: id)) else { break }
+            shown = max(1, end)
+        }
+        return path.prefix(shown)
+    }
+
     func check(_ list: [ACL]) throws(ZooKeeperError) { try access.check(list, .read, identities) }
 }
 

@@ -8,9 +8,6 @@ package struct PathWatchers: Sendable {
 
 /// Administrative listings whose length grows with the data. None of them holds the lock for long.
 extension ServerCore {
-    /// The watches listed in one call: about a millisecond's work.
-    static let watchesPerSlice = 4096
-
     package var sessionsSnapshot: SessionsSnapshot {
         SessionsSnapshot(
             tracker: sessions.tracker, timeouts: isLearner ? tree.sessions : nil,
@@ -23,6 +20,17 @@ extension ServerCore {
     ///
     /// - Parameter position: 0, or `next` of the previous slice.
     package func watchedPaths(from position: Int) -> (paths: [PathWatchers], next: Int?) {
+        database.watchedPaths(from: position, connections)
+    }
+}
+
+extension Database {
+    /// The watches listed in one call: about a millisecond's work.
+    static let watchesPerSlice = 4096
+
+    fileprivate func watchedPaths(from position: Int, _ connections: borrowing ConnectionTable) -> (
+        paths: [PathWatchers], next: Int?
+    ) {
         var paths: [PathWatchers] = []
         let next = watches.forEachPath(from: position, count: Self.watchesPerSlice) { path, all in
             let live = all.filter { connections[$0.0].exists }.map { (connections[$0].session, $1) }

@@ -4,16 +4,7 @@ package import Zab
 
 /// Status for administrators, copied out so that it can be formatted without the lock.
 extension ServerCore {
-    package var connectionViews: [ConnectionView] {
-        connections.all.map {
-            ConnectionView(
-                remote: $0.remote, session: $0.session,
-                timeoutMilliseconds: $0.timeoutMilliseconds, queued: $0.flow.waiting.count,
-                isEncrypted: $0.isEncrypted, identities: $0.identities,
-                statistics: $0.statistics)
-        }
-    }
-
+    package var connectionViews: [ConnectionView] { connections.all.map(ConnectionView.init) }
     package var snapshotDue: SnapshotDue { snapshotPolicy.due(nodes: tree.nodeCount) }
 
     package var statistics: Statistics { _read { yield context.statistics } }
@@ -50,6 +41,8 @@ extension ServerCore {
         context.statistics.packetsReceived += 1
         context.statistics.bytesReceived += 4
         connections[id.slot].statistics.received += 1
+        // Monitoring is not reported as load, or `aviary top` would list itself.
+        connections[id.slot].load = LoadCounts()
     }
 
     package var quorumStatistics: QuorumStatistics { peer.statistics }
@@ -78,6 +71,16 @@ package struct ConnectionView: Sendable {
     package let isEncrypted: Bool
     package let identities: [Identity]
     package let statistics: ConnectionStatistics
+
+    init(_ connection: Connection) {
+        remote = connection.remote
+        session = connection.session
+        timeoutMilliseconds = connection.timeoutMilliseconds
+        queued = connection.flow.waiting.count
+        isEncrypted = connection.isEncrypted
+        identities = connection.identities
+        statistics = connection.statistics
+    }
 }
 
 /// Progress towards the next snapshot.

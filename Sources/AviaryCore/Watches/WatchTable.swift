@@ -227,6 +227,31 @@ package struct WatchTable: Sendable {
         return position < paths.count ? position : nil
     }
 
+    /// Charges about `count` watches to the tenants of their paths and connections.
+    ///
+    /// - Returns: the position to continue from; nil at the end.
+    mutating func reassign(
+        from start: Int, count: Int, _ subtrees: SubtreeTenants,
+        tenantOfSlot: (UInt32) -> Tenant.ID?
+    ) -> Int? {
+        var (position, budget) = (start, count)
+        while position < paths.count, budget > 0 {
+            let (path, watchers) = (paths[position].path, paths[position].watchers.all)
+            let subtree = watchers.isEmpty ? nil : subtrees[path.raw]
+            for watcher in watchers {
+                let pair = TenantPair(identity: tenantOfSlot(watcher.slot), subtree: subtree)
+                if pair == watcher.tenants { continue }
+                tenantCounts.add(-1, to: watcher.tenants)
+                tenantCounts.add(1, to: pair)
+                paths[position].watchers[watcher.slot] = Watcher(
+                    slot: watcher.slot, modes: watcher.modes, tenants: pair)
+            }
+            position += 1
+            budget -= 1 + watchers.count
+        }
+        return position < paths.count ? position : nil
+    }
+
     // MARK: Internals
 
     private func find(_ path: RawSpan) -> UInt32? {

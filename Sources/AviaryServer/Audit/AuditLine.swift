@@ -92,6 +92,7 @@ extension AuditEntry.Operation {
         case .closeSession: "closeSession"
         case .snapshot: "snapshot"
         case .restore: "restore"
+        case .shed: "shed"
         }
     }
 }

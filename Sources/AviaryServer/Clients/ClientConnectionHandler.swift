@@ -1,4 +1,5 @@
 import AviaryCore
+import AviaryLoad
 import AviarySockets
 import AviarySystem
 import AviaryTLS
@@ -334,6 +335,14 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             sendSnapshot()
             return true
         }
+        if word == LoadQuery.word, let context {
+            let rest = opening.readableBytesView.dropFirst(4)
+            guard let request = WordRequest(rest, on: context.channel, certificate: certificate)
+            else { return nil }
+            if let id { driver.enter { core, _, _ in core.countWord(on: id) } }
+            words.load(request, then: awaitAnswer(context))
+            return true
+        }
         if word == LocalDiagnosis.prefix, let context {
             guard let inner = opening.getString(at: opening.readerIndex + 4, length: 4) else {
                 return nil
@@ -358,9 +367,14 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             return close(
                 after: ByteBuffer(string: words.answer(to: word, mask: mask, port: port) ?? ""))
         }
+        words.list(word, port: port, for: context.channel, then: awaitAnswer(context))
+    }
+
+    /// - Returns: a function that sends the answer and closes the connection. Call it on the event loop.
+    private func awaitAnswer(_ context: ChannelHandlerContext) -> @Sendable (ByteBuffer) -> Void {
         state = .listing
         let handler = NIOLoopBound(self, eventLoop: context.eventLoop)
-        words.list(word, port: port, for: context.channel) { answer in
+        return { answer in
             guard handler.value.state == .listing else { return }
             handler.value.state = .open
             handler.value.close(after: answer)

@@ -86,7 +86,7 @@ extension RemoteAddress {
 extension ConnectionEnd {
     fileprivate var level: Logger.Level {
         switch self {
-        case .sessionOver, .movedOn, .roleChanged, .barred: .debug
+        case .sessionOver, .movedOn, .roleChanged, .barred, .shed: .debug
         case .notServing, .readOnly, .unknownSession, .clientAhead(_, _, isLost: false): .info
         default: .warning
         }
@@ -99,6 +99,7 @@ extension ConnectionEnd {
         case .movedOn: "session moved"
         case .roleChanged: "server's role changed"
         case .barred: "barred"
+        case .shed: "shed"
         case .leaderLagging: "link to the leader lags"
         case .tooManyOfAddress: "too many connections from an address"
         case .tooMany: "too many connections"
@@ -127,7 +128,7 @@ extension ConnectionEnd {
     /// since people search for that wording.
     fileprivate func message(to remote: RemoteAddress) -> String {
         switch self {
-        case .sessionOver, .movedOn, .roleChanged, .barred: kind
+        case .sessionOver, .movedOn, .roleChanged, .barred, .shed: kind
         case .leaderLagging(let milliseconds):
             "closed a client's connection before its session can expire: the link to the leader lags by "
                 + "\(milliseconds) ms; the client may use another server"

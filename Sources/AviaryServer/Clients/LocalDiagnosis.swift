@@ -18,8 +18,11 @@ enum LocalDiagnosis {
 
     /// The handler for the word after `diag` on this connection.
     static func words(for channel: any Channel, _ usual: FourLetterWords) -> FourLetterWords {
-        let isAllowed = usual.monitor.settings.fourLetterWords == .unset && isLocal(channel)
-        return usual.with(whitelist: isAllowed ? whitelist : .unset)
+        usual.with(whitelist: isAllowed(on: channel, usual.monitor) ? whitelist : .unset)
+    }
+
+    static func isAllowed(on channel: any Channel, _ monitor: Monitor) -> Bool {
+        monitor.settings.fourLetterWords == .unset && isLocal(channel)
     }
 
     private static func isLocal(_ channel: any Channel) -> Bool {

@@ -69,9 +69,7 @@ final class FourLetterWords: Sendable {
     ///
     /// - Parameter mask: the trace mask that follows `stmk`.
     func answer(to word: String, mask: Int64?, port: Int) -> String? {
-        guard allows(word) else {
-            return "\(word) is not executed because it is not in the whitelist.\n"
-        }
+        guard allows(word) else { return Self.refusal(of: word) }
         let status = monitor.status
         if !status.isServing, let answer = Self.answerWithoutQuorum(to: word) {
             return word == "srvr" ? answer + logLine : answer
@@ -106,6 +104,10 @@ final class FourLetterWords: Sendable {
             return "Connection stats reset.\n"
         default: return nil
         }
+    }
+
+    static func refusal(of word: String) -> String {
+        "\(word) is not executed because it is not in the whitelist.\n"
     }
 
     /// The reply of a server without a quorum; nil for words that need no quorum.

@@ -6,7 +6,7 @@ enum MetricHelp {
         "log_writable", "sequence_numbers_used_percent", "tls_certificate_days_left",
         "tls_reload_failed", "audit_lines_dropped", "memory_limit_bytes",
         "memory_tree_bytes", "memory_tree_limit_bytes", "memory_buffer_bytes",
-        "memory_refused_writes_total", "memory_dropped_connections_total",
+        "memory_refused_writes_total", "memory_dropped_connections_total", "slow_requests_total",
         "election_held_connections_total", "election_closed_connections_total",
         "election_resubmitted_requests_total",
         "tenant_requests", "tenant_bytes",
@@ -157,6 +157,7 @@ enum MetricHelp {
             "The fullest parent's share of its sequence numbers, in percent.",
         "sessionless_connections_expired":
             "Connections closed because the session handshake timed out.",
+        "slow_requests_total": "Requests that took longer than slowRequestThreshold.",
         "snap_count": "Learners synchronized with a snapshot.",
         "snapshot_error_count": "Snapshots that could not be written.",
         "snapshot_rate_limited_count":

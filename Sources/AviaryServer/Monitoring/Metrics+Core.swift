@@ -27,6 +27,7 @@ extension Metrics {
         gauge("memory_tree_bytes", core.tree.memoryBytes)
         gauge("memory_tree_limit_bytes", core.treeLimit?.bytes ?? 0)
         gauge("memory_buffer_bytes", core.bufferedBytes)
+        counter("slow_requests_total", s.slowRequests)
         counter("memory_refused_writes_total", s.growthRefused)
         counter("memory_dropped_connections_total", s.backlogsDropped)
         counter("election_held_connections_total", s.connectionsHeld)

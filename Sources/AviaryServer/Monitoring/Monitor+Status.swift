@@ -12,11 +12,11 @@ extension Monitor {
 
     /// Requests another member's status, with a timeout of three seconds.
     package func status(
-        of member: ServerID, on loop: any EventLoop
+        of member: ServerID, loadSeconds: Int? = nil, on loop: any EventLoop
     ) -> EventLoopFuture<MemberStatus> {
         let linkLoop = driver.loops[0]
         return linkLoop.flatSubmit {
-            self.driver.links.value?.status(of: member)
+            self.driver.links.value?.status(of: member, loadSeconds: loadSeconds)
                 ?? linkLoop.makeSucceededFuture(.rejected("it is no longer a member"))
         }.hop(to: loop)
     }

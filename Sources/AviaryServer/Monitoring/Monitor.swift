@@ -10,6 +10,8 @@ import Zab
 package final class Monitor: Sendable {
     let driver: ServerDriver
     package let configuration: ConfigurationText
+    let loadRecorder: LoadRecorder
+    let reloadedSettings: Mutex<ServerConfiguration>
     private let startedAt: Int64
     private let history = Mutex(MetricHistory())
     /// See `ownStatus`.
@@ -20,10 +22,14 @@ package final class Monitor: Sendable {
     init(_ driver: ServerDriver, _ configuration: ConfigurationText) {
         self.driver = driver
         self.configuration = configuration
+        loadRecorder = LoadRecorder(driver)
+        reloadedSettings = Mutex(configuration.configuration)
         startedAt = Clock.now.monotonicMilliseconds
     }
 
     package var settings: ServerConfiguration { configuration.configuration }
+    /// `settings`, with the changes that reloads have made.
+    package var currentSettings: ServerConfiguration { reloadedSettings.withLock { $0 } }
 
     /// Copies values out of the core. Clients wait meanwhile, so `body` must be short.
     package func read<Value>(_ body: (borrowing ServerCore) -> Value) -> Value {

@@ -1,3 +1,4 @@
+import AviaryLoad
 import AviaryWire
 import Logging
 import NIOCore
@@ -128,6 +129,10 @@ final class ElectionLink: ChannelInboundHandler {
         isReplying = true
         guard admits(request.server), let words = links.words else {
             return channel.close(promise: nil)
+        }
+        if let seconds = request.loadSeconds {
+            return words.monitor.sendLoad(
+                seconds: seconds, toMember: channel, isWhitelisted: words.allows(LoadQuery.word))
         }
         words.monitor.ownStatus(on: channel.eventLoop).flatMap { [channel] answers in
             channel.writeAndFlush(StatusRequest.reply(answers.filter { words.allows($0.key) }))

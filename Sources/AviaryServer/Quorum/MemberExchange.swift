@@ -197,7 +197,7 @@ extension ByteBuffer {
 
     /// The length of the initial message; nil if it is incomplete.
     fileprivate func initialMessageLength() throws(MemberRefusal) -> Int? {
-        if StatusRequest.begins(self) { return StatusRequest.byteCount }
+        if StatusRequest.begins(self) { return StatusRequest.byteCount(of: self) }
         do throws(WireError) {
             return try InitialMessage.first(in: readableBytesSpan)?.end
         } catch {

@@ -156,8 +156,11 @@ final class PeerLinks {
     }
 
     /// Requests another member's status. Returns nil if there is no such member.
-    func status(of server: ServerID) -> EventLoopFuture<MemberStatus>? {
-        security.members[server].map { StatusQuery.ask($0, as: own, security, on: loop) }
+    func status(of server: ServerID, loadSeconds: Int?) -> EventLoopFuture<MemberStatus>? {
+        security.members[server].map {
+            StatusQuery.ask(
+                $0, StatusRequest(server: own, loadSeconds: loadSeconds), security, on: loop)
+        }
     }
 
     /// The bound ports; useful if the system chose them.

@@ -31,11 +31,12 @@ final class StatusQuery: ChannelInboundHandler {
     private init(_ status: EventLoopPromise<MemberStatus>) { self.status = status }
 
     static func ask(
-        _ member: PeerAddress, as own: ServerID, _ security: MemberSecurity, on loop: any EventLoop
+        _ member: PeerAddress, _ request: StatusRequest, _ security: MemberSecurity,
+        on loop: any EventLoop
     ) -> EventLoopFuture<MemberStatus> {
         let status = loop.makePromise(of: MemberStatus.self)
         let dial = MemberDial(
-            to: member.id, at: member.election, security, greeting: StatusRequest(server: own).bytes
+            to: member.id, at: member.election, security, greeting: request.bytes
         ) { result in
             switch result {
             case .success(let channel): StatusQuery(status).read(channel)

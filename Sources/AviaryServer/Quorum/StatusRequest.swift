@@ -1,3 +1,4 @@
+import AviaryLoad
 import AviaryWire
 import NIOCore
 
@@ -9,24 +10,39 @@ import NIOCore
 struct StatusRequest {
     /// The requesting member.
     let server: ServerID
+    /// If set, the request is only for the load during this many seconds.
+    var loadSeconds: Int?
 
-    static let byteCount = 16
     private static let protocolVersion: Int64 = -0x4156_0001
+    private static let loadVersion: Int64 = -0x4156_0002
 
     var bytes: ByteBuffer {
         var buffer = ByteBuffer()
-        buffer.writeMultipleIntegers(Self.protocolVersion, server.rawValue)
+        buffer.writeMultipleIntegers(
+            loadSeconds == nil ? Self.protocolVersion : Self.loadVersion, server.rawValue)
+        if let loadSeconds { buffer.writeInteger(Int32(loadSeconds)) }
         return buffer
     }
 
     /// Whether a connection begins with a request, which may be incomplete.
     static func begins(_ bytes: ByteBuffer) -> Bool {
-        bytes.getInteger(at: bytes.readerIndex) == protocolVersion
+        [protocolVersion, loadVersion].contains(
+            bytes.getInteger(at: bytes.readerIndex, as: Int64.self))
+    }
+
+    /// The size of the request that these bytes begin.
+    static func byteCount(of bytes: ByteBuffer) -> Int {
+        bytes.getInteger(at: bytes.readerIndex) == loadVersion ? 20 : 16
     }
 
     /// Consumes a request. Returns nil if it is incomplete.
     static func take(from bytes: inout ByteBuffer) -> StatusRequest? {
-        bytes.readMultipleIntegers(as: (Int64, Int64).self).map {
+        if bytes.getInteger(at: bytes.readerIndex) == loadVersion {
+            return bytes.readMultipleIntegers(as: (Int64, Int64, Int32).self).map {
+                StatusRequest(server: ServerID($0.1), loadSeconds: Int($0.2))
+            }
+        }
+        return bytes.readMultipleIntegers(as: (Int64, Int64).self).map {
             StatusRequest(server: ServerID($0.1))
         }
     }
@@ -48,7 +64,9 @@ struct StatusRequest {
         while let word = reply.readNullTerminatedString() {
             if word.isEmpty { return answers }
             let answer = reply.readNullTerminatedString()
-            if MemberStatus.allWords.contains(word) { answers[word] = answer }
+            if MemberStatus.allWords.contains(word) || word == LoadQuery.word {
+                answers[word] = answer
+            }
         }
         return nil
     }

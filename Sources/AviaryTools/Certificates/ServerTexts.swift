@@ -41,7 +41,7 @@ struct ServerTexts {
         clientPort=\(server.plainPort)
         clientPortAddress=127.0.0.1
         # The read-only four letter words that aviary doctor uses.
-        4lw.commands.whitelist=srvr,ruok,mntr,conf,cons,dirs,hash
+        4lw.commands.whitelist=srvr,ruok,mntr,conf,cons,dirs,hash,load
 
         # Clients are who their certificates say. The administrator bypasses all checks.
         enforce.auth.enabled=true

@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryDoctor
+import AviaryLoad
 import AviarySystem
 import AviaryTLS
 import AviaryWire
@@ -95,6 +96,12 @@ struct Examination: Sendable {
     private func visitWithOtherPorts(_ endpoint: MemberLocator.Endpoint) async -> Visit {
         var visit = await visit(endpoint)
         let (host, sample) = (endpoint.host, visit.facts.now)
+        if sample.values?["slow_requests_total"] != nil,
+            case .report(let report) = await probe.load(
+                of: endpoint, seconds: LoadQuery.defaultSeconds)
+        {
+            visit.facts.now.load = report
+        }
         if sample.version?.isAviary == false { visit.facts.isAdminOpen = await isAdminOpen(host) }
         // Skip the TLS probe if the server reports the expiry itself, as Aviary does. Aviary would
         // count a handshake without a client certificate as a failed login.

@@ -68,7 +68,7 @@ final class WordExchange: ChannelInboundHandler {
     typealias OutboundOut = ByteBuffer
 
     /// The limit on an answer's size, which is more than any server sends.
-    private static let maximumResponseBytes = 1 << 20
+    private static let maximumResponseBytes = 8 << 20
 
     private let word: String
     private let ended: (_ answer: String, _ failure: (any Error)?) -> Void

@@ -2,6 +2,7 @@ import ArgumentParser
 import AviaryClient
 import AviaryCommandLine
 import AviaryDoctor
+import AviaryLoad
 import AviaryWire
 import Zab
 
@@ -116,6 +117,33 @@ struct ServerProbe: Sendable {
         // then.
         return await fourLetterProbe(endpoint).ask("diag" + word).flatMap { $0.isEmpty ? nil : $0 }
             ?? answer
+    }
+
+    /// Only Aviary's servers know this word.
+    func load(of endpoint: MemberLocator.Endpoint, seconds: Int) async -> LoadSummary.Answer {
+        // Credentials that are meant for TLS are not sent in plaintext.
+        let login = endpoint.isEncrypted == isEncrypted ? client.credentials.first : nil
+        let query = LoadQuery(
+            seconds: seconds,
+            auth: login.map { "\($0.scheme):\(String(decoding: $0.credential, as: UTF8.self))" })
+        do throws(ConnectionFailure) {
+            let answer = try await fourLetterProbe(endpoint).answer(
+                to: "\(LoadQuery.word) \(jsonLine(query))\n")
+            if let report = LoadReport(json: answer) { return .report(report) }
+            if MemberSample.isRefusal(answer) {
+                return .problem(
+                    "refuses; log in as an administrator with --cert or --auth, or add load to its 4lw.commands.whitelist"
+                )
+            }
+            if answer.last == "\n" {
+                return .problem("answers: \(answer.prefix(200).prefix { $0 != "\n" })")
+            }
+            return .problem(
+                "does not report its load: it runs an earlier release, needs TLS, or has reached maxClientCnxns"
+            )
+        } catch {
+            return .problem(error.description)
+        }
     }
 
     /// Reads the member list in a session, for a server that does not allow `conf`.

@@ -1,6 +1,7 @@
 import {chart, sparkline} from '/console/chart.js';
 import {fill, h, nodeLink as link} from '/console/dom.js';
 import {count, visible} from '/console/format.js';
+import {loadSection} from '/console/load.js';
 import {account} from '/console/login.js';
 
 const seconds = 60;
@@ -110,13 +111,14 @@ export function activity(page, parameters, go) {
     const places = h('div');
     const hottest = h('div');
     const stream = h('div');
+    const load = loadSection();
     let isHeld = false;
     const input = h('input', {type: 'search', placeholder: 'Filter by path', 'aria-label': 'Filter by path',
         value: parameters.get('match') ?? '', spellcheck: 'false',
         oninput: () => go(input.value ? {page: 'activity', match: input.value} : {page: 'activity'}, true)});
     const button = h('button', {class: 'quiet', 'aria-pressed': 'false', onclick: hold}, 'Pause');
     page.append(h('div', {class: 'column'}, title, lead, h('div', {class: 'tabs'}, input, button), traffic, places,
-        h('div', {class: 'halves'}, stream, hottest)));
+        h('div', {class: 'halves'}, stream, hottest), load.element));
 
     function hold() {
         isHeld = !isHeld;
@@ -130,6 +132,7 @@ export function activity(page, parameters, go) {
 
     function draw() {
         if (isHeld) return;
+        load.refresh();
         if (account.hidden) {
             for (const part of [places, hottest, traffic, stream]) fill(part);
             title.textContent = 'Log in to see writes';

@@ -15,13 +15,14 @@ enum Launcher {
     ///   - agent: in a pod of the Helm chart, decides when SIGTERM takes effect.
     ///   - started: called with a line to print when clients can connect.
     static func run(
-        _ configuration: ServerConfiguration, agent: PodAgent?, logger: Logger,
+        _ configuration: ServerConfiguration, _ reloader: Reloader, agent: PodAgent?,
+        logger: Logger,
         started: @escaping @Sendable (String) -> Void
     ) async throws(LaunchError) {
         let running = RunningServer()
         // Trapped, because by default each of these would terminate the process.
         let signals = await UnixSignalsSequence(trapping: .sigquit, .sighup, .sigusr1, .sigusr2)
-        let listener = Task { await running.answer(signals, logger) }
+        let listener = Task { await running.answer(signals, reloader, logger) }
         defer { listener.cancel() }
         try await ServerService(
             configuration: configuration, agent: agent, logger: logger, running: running,
@@ -44,11 +45,15 @@ private final class RunningServer: PodServer {
         return true
     }
 
-    /// Dumps the server's state on SIGQUIT, and ignores the other signals. Runbooks send SIGQUIT to
-    /// inspect a server, because a JVM then prints a thread dump and keeps running. SIGHUP is sent
-    /// when a terminal closes, and by log rotation tools.
-    func answer(_ signals: UnixSignalsSequence, _ logger: Logger) async {
+    /// Reloads the configuration on SIGHUP, dumps the server's state on SIGQUIT, and ignores the other
+    /// signals. Runbooks send SIGQUIT to inspect a server, because a JVM then prints a thread dump and
+    /// keeps running.
+    func answer(_ signals: UnixSignalsSequence, _ reloader: Reloader, _ logger: Logger) async {
         for await signal in signals {
+            if signal == .sighup, let server = server.withLock({ $0 }) {
+                await reloader.reload(server, logger)
+                continue
+            }
             guard signal == .sigquit else {
                 logger.info("ignoring a signal", metadata: ["signal": "\(signal)"])
                 continue

@@ -27,11 +27,13 @@ struct ServerCommand: AsyncParsableCommand {
             Keys that have no effect in Aviary are warned about by name. A value that cannot be \
             used ends the program with status 2 before anything is touched; to see what a file \
             means without a start, run: aviary config check zoo.cfg
+
+            SIGHUP reloads the tenants and minimumLogLevel from the file.
             """)
 
     @OptionGroup var source: ConfigurationSource
 
-    @Option(help: "The lowest log level to print.")
+    @Option(help: "The lowest log level to print, unless the file sets minimumLogLevel.")
     var logLevel = Logger.Level.info
 
     @Flag(help: "Print the keys that have an effect in a zoo.cfg, with examples, and exit.")
@@ -44,7 +46,8 @@ struct ServerCommand: AsyncParsableCommand {
             for line in ZooCfg.keys { writeToStandardOutput(line + "\n") }
             return
         }
-        let level = logLevel
+        let reloader = Reloader(
+            source: source, defaultLevel: logLevel, level: SharedLogLevel(logLevel))
         // Add the version to the first log line, which may be the startup message or a warning.
         let hasNamedBuild = Atomic(false)
         let build = Logger.MetadataProvider {
@@ -52,8 +55,7 @@ struct ServerCommand: AsyncParsableCommand {
                 ? [:] : ["version": .string(AviaryVersion.withCommit)]
         }
         let logger = Logger(label: "aviary") { _ in
-            var handler = ConsoleLogHandler()
-            handler.logLevel = level
+            var handler = ConsoleLogHandler(level: reloader.level)
             handler.metadataProvider = build
             return handler
         }
@@ -61,6 +63,7 @@ struct ServerCommand: AsyncParsableCommand {
         do throws(ConfigurationError) {
             let warnings: [ConfigurationWarning]
             (configuration, warnings) = try source.read()
+            reloader.applyLogLevel(of: configuration)
             for warning in warnings { log(warning, logger) }
             if let warning = configuration.plaintextWarning { logger.warning("\(warning)") }
         } catch {
@@ -70,7 +73,7 @@ struct ServerCommand: AsyncParsableCommand {
             configuration.clientPort >= 0
             ? configuration.clientPort : configuration.encryption.secureClientPort
         do throws(LaunchError) {
-            try await Launcher.run(configuration, agent: agent, logger: logger) {
+            try await Launcher.run(configuration, reloader, agent: agent, logger: logger) {
                 writeToStandardOutput($0 + "\n")
                 hasNamedBuild.store(true, ordering: .relaxed)
                 // Tests with Testcontainers wait for these words of Apache's.

@@ -1,0 +1,26 @@
+import AviaryCore
+
+extension ServerConfiguration {
+    /// Takes over the settings that a running server can change.
+    ///
+    /// - Returns: the other keys that differ, sorted.
+    package mutating func reload(from new: ServerConfiguration) -> [String] {
+        core.tenants = new.core.tenants
+        minimumLogLevel = new.minimumLogLevel
+        origins.entries =
+            origins.entries.filter { !Self.isReloadable($0.key) }
+            + new.origins.entries.filter { Self.isReloadable($0.key) }
+        // A reconfiguration rewrites the members' keys itself, and has already applied them.
+        let rewritten = ["dynamicConfigFile", "clientPort", "clientPortAddress", "peerType"]
+        return Set((origins.entries + new.origins.entries).map(\.key)).filter { key in
+            let isRewritten =
+                new.dynamicConfigFile != nil
+                && (EnsembleReader.reads(key) || rewritten.contains(key))
+            return !isRewritten && origins[key]?.value != new.origins[key]?.value
+        }.sorted()
+    }
+
+    private static func isReloadable(_ key: String) -> Bool {
+        key == "minimumLogLevel" || key.hasPrefix("tenant.")
+    }
+}

@@ -1,0 +1,51 @@
+import AviaryCore
+import AviaryLoad
+import AviarySystem
+import AviaryWire
+import Dispatch
+import Logging
+import Synchronization
+
+/// Moves the core's load readings into the history, and logs stalls, on a queue of its own.
+final class LoadRecorder: Sendable {
+    private let driver: ServerDriver
+    private let queue = DispatchQueue(label: "aviary.load")
+    private let history = Mutex(
+        LoadHistory(seed: .random(in: 1...UInt64.max), at: Clock.now.monotonicMilliseconds))
+
+    init(_ driver: ServerDriver) { self.driver = driver }
+
+    /// Call once a second.
+    func record() { queue.async { self.takeReading() } }
+
+    /// Calls `completion` on the recorder's queue, with a report that has not been redacted.
+    ///
+    /// - Parameter isWanted: false once the requester has gone.
+    func report(
+        seconds: Int, if isWanted: @escaping @Sendable () -> Bool = { true },
+        then completion: @escaping @Sendable (LoadReport) -> Void
+    ) {
+        queue.async { [self] in
+            guard isWanted() else { return }
+            takeReading()
+            let connected = Set(
+                driver.state.withLock { $0.core.connectionViews }.map { "\($0.session)" })
+            completion(history.withLock { $0.report(seconds: seconds, connected: connected) })
+        }
+    }
+
+    private func takeReading() {
+        let reading = driver.state.withLock { LoadReading(takingFrom: &$0.core, at: Clock.now) }
+        let stall = history.withLock { $0.add(reading, at: Clock.now.monotonicMilliseconds) }
+        guard let stall else { return }
+        let worst = stall.worst
+        var metadata: Logger.Metadata = [
+            "count": "\(max(1, stall.count))", "cause": "\(worst.cause.rawValue)",
+            "milliseconds": "\(worst.waits.total)", "operation": "\(worst.operation)",
+        ]
+        metadata["host"] = worst.client.host.map { .string($0) }
+        metadata["session"] = worst.client.session.map { .string($0) }
+        metadata["path"] = worst.path.map { .string($0) }
+        driver.logger.notice("slow requests; aviary top --slow lists them", metadata: metadata)
+    }
+}

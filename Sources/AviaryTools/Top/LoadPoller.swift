@@ -1,0 +1,68 @@
+import AviaryDoctor
+import AviaryLoad
+import AviaryWire
+import Zab
+
+/// Asks every member of an ensemble for its load.
+struct LoadPoller: Sendable {
+    typealias Answers = [(name: String, answer: LoadSummary.Answer)]
+
+    private let probe: ServerProbe
+    private let seconds: Int
+    private let survey: EnsembleSurvey
+
+    init(_ probe: ServerProbe, seconds: Int) async {
+        self.probe = probe
+        self.seconds = seconds
+        survey = await EnsembleSurvey(probe)
+    }
+
+    /// Looks for the members again, and keeps the known ones if the member list cannot be read.
+    func refreshed() async -> LoadPoller {
+        let next = await LoadPoller(probe, seconds: seconds)
+        return next.survey.configuration == nil && survey.configuration != nil ? self : next
+    }
+
+    func poll() async -> Answers {
+        // A member that was named twice must not count twice.
+        var seen = Set<String>()
+        let servers = survey.servers.filter {
+            seen.insert($0.facts.id.map { "\($0)" } ?? $0.facts.name).inserted
+        }
+        let answers: Answers = await servers.concurrentMap { server in
+            guard server.facts.now.version?.isAviary != false else {
+                return (
+                    server.facts.name,
+                    .problem("runs Apache ZooKeeper; its word cons lists each client's requests")
+                )
+            }
+            return (server.facts.name, await probe.load(of: server.endpoint, seconds: seconds))
+        }
+        return answers + unreached
+    }
+
+    private var unreached: Answers {
+        guard let configuration = survey.configuration else {
+            let hasOthers = survey.servers.contains {
+                $0.facts.reach == .answers && $0.facts.now.mode != "standalone"
+            }
+            return hasOthers
+                ? [
+                    (
+                        "any other member",
+                        .problem(
+                            "is unknown, since the member list could not be read; name all members")
+                    )
+                ] : []
+        }
+        return configuration.members.map(\.id).filter { id in
+            !survey.servers.contains { $0.facts.id == id }
+        }.map { id in
+            (
+                "server \(id)",
+                .problem(
+                    "was not found: \(survey.failedGuesses[id] ?? "its client address is unknown")")
+            )
+        }
+    }
+}

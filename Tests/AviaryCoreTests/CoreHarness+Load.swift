@@ -1,0 +1,32 @@
+import AviaryWire
+
+@testable import AviaryCore
+@testable import AviaryLoad
+
+extension CoreHarness {
+    func reading() -> LoadReading { LoadReading(takingFrom: &core, at: now) }
+
+    /// A history that begins now.
+    func history() -> LoadHistory {
+        _ = reading()
+        return LoadHistory(seed: 1, at: now.monotonicMilliseconds)
+    }
+
+    /// Lets a second pass, and takes a reading as the driver does.
+    @discardableResult
+    func record(into history: inout LoadHistory) -> Stall? {
+        advance(milliseconds: 1000)
+        return history.add(reading(), at: now.monotonicMilliseconds)
+    }
+
+    func report(of history: LoadHistory, seconds: Int = 10) -> LoadReport {
+        history.report(
+            seconds: seconds, connected: Set(core.connectionViews.map { "\($0.session)" }))
+    }
+
+    func reload(_ tenants: [Tenant]) {
+        TenantReload.begin(tenants, in: &core, into: &effects)
+        while TenantReload.recountWatches(in: &core) {}
+        carry(&effects)
+    }
+}
