@@ -16,7 +16,8 @@ extension ServerConfiguration {
             let isRewritten =
                 new.dynamicConfigFile != nil
                 && (EnsembleReader.reads(key) || rewritten.contains(key))
-            return !isRewritten && origins[key]?.value != new.origins[key]?.value
+            return !isRewritten && ConfigurationKey.named(key) != nil
+                && origins[key]?.value != new.origins[key]?.value
         }.sorted()
     }
 

@@ -15,7 +15,7 @@ package struct LoadClient: Hashable, Codable, Sendable {
 
     package var name: String {
         guard let host else { return session ?? "(other clients)" }
-        return [host, identity, tenant.map { "[\($0)]" }, session ?? "(other connections)"]
+        return [host, session ?? "(other connections)", identity, tenant.map { "[\($0)]" }]
             .compactMap(\.self).joined(separator: " ")
     }
 }

@@ -18,11 +18,15 @@ package struct LoadReport: Hashable, Codable, Sendable {
     /// The slow requests of the last ten minutes, the newest first.
     package var slow: [SlowEntry] = []
 
+    /// Whether the reader is not an administrator, so that identities and paths may be hidden.
+    package var restricted = false
+
     /// Hides what a reader may not know.
     ///
     /// - Parameter shown: returns a path, or the ancestor that stands for it.
-    package mutating func redact(showsIdentities: Bool, shown: (String) -> String) {
-        if !showsIdentities { changeClients { $0.identity = nil } }
+    package mutating func redact(shown: (String) -> String) {
+        restricted = true
+        changeClients { $0.identity = nil }
         for index in samples.indices { samples[index].path = samples[index].path.map(shown) }
         for index in slow.indices { slow[index].path = slow[index].path.map(shown) }
     }
@@ -61,6 +65,7 @@ extension LoadReport {
     package init(merging members: [(name: String, report: LoadReport)]) {
         for (name, report) in members {
             seconds = max(seconds, report.seconds)
+            restricted = restricted || report.restricted
             clients += report.clients
             samples += report.samples
             for var entry in report.slow {

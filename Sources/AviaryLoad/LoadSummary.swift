@@ -15,6 +15,7 @@ package struct LoadSummary: Encodable, Sendable {
     }
 
     package let seconds: Double
+    package let restricted: Bool
     package let members: [Member]
     /// The rows of each grouping.
     package let top: [String: [LoadRanking.Row]]
@@ -36,6 +37,7 @@ package struct LoadSummary: Encodable, Sendable {
         let merged = LoadReport(merging: reports)
         let ranking = LoadRanking(merged, measure: measure, subtree: subtree)
         seconds = merged.seconds
+        restricted = merged.restricted
         top = groupings.reduce(into: [:]) { $0[$1.rawValue] = ranking.rows(by: $1, limit: limit) }
         slow = Self.newest(limit, of: ranking.slow)
     }

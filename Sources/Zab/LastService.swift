@@ -6,7 +6,7 @@ package struct LastService: Hashable, Sendable {
     /// began the last round that a quorum confirmed.
     let confirmedAt: Instant
 
-    /// Until when a connection may be held; see "Timeouts" in docs/guarantees.md.
+    /// Until when a connection may be held; see "Timeouts" in docs/protocol.md.
     ///
     /// A learner's leader may still be running, and an idle client may have renewed its session a
     /// third of the timeout earlier. A leader's successor restarts all timeouts. Either way, five

@@ -1,6 +1,7 @@
 import AviaryCore
 import AviaryServer
 import AviaryWire
+import NIOCore
 import NIOHTTP1
 
 /// Closes a share of this server's client connections, so that their clients move to other members.
@@ -16,6 +17,10 @@ struct ShedCommand: Sendable {
         let host: String?
     }
 
+    private struct AnyValue: Decodable {
+        init(from decoder: any Decoder) {}
+    }
+
     let monitor: Monitor
 
     func response(to request: AdminRequest) -> AdminResponse {
@@ -24,7 +29,7 @@ struct ShedCommand: Sendable {
         }
         if request.body.isEmpty { return refusal("Request body is required") }
         guard let body = request.decodedBody(as: Body.self) else {
-            return refusal("Invalid JSON or failed to read request body")
+            return refusal("Invalid JSON or failed to read request body; percentage is an integer")
         }
         guard let percentage = body.percentage ?? (body.session ?? body.host).map({ _ in 100 })
         else {
@@ -32,6 +37,14 @@ struct ShedCommand: Sendable {
         }
         guard (0...100).contains(percentage) else {
             return refusal("Percentage must be between 0 and 100")
+        }
+        // A misspelled filter must not shed everybody.
+        let keys = request.decodedBody(as: [String: AnyValue].self)?.keys
+        if let key = keys?.first(where: { !["percentage", "session", "host"].contains($0) }) {
+            return refusal("Unknown parameter: \(key)")
+        }
+        if let host = body.host, (try? SocketAddress(ipAddress: host, port: 0)) == nil {
+            return refusal("Host must be an IP address")
         }
         var session: SessionID?
         if let text = body.session {

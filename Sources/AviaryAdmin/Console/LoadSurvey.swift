@@ -35,13 +35,17 @@ final class LoadSurvey: Sendable {
         guard let measure = LoadRanking.Measure(rawValue: request.value("sort") ?? "work") else {
             return .error("sort must be work, requests, bytes, events or errors.", .badRequest)
         }
+        let subtree = request.value("path")
+        guard Path(subtree ?? "/").isValid else {
+            return .error("path must be an absolute path.", .badRequest)
+        }
         let identities = request.principal.isAdministrator ? nil : request.principal.identities
         return .later { [self] loop in
             current(seconds, on: loop).flatMap { [self] answers in
                 NIOThreadPool.singleton.runIfActive(eventLoop: loop) { [self] in
                     let shown = identities.map { redacted(answers, for: $0) } ?? answers
                     let summary = LoadSummary(
-                        shown, by: [.client, .path, .operation], measure: measure,
+                        shown, by: [.client, .path, .operation], measure: measure, subtree: subtree,
                         limit: Self.rowLimit)
                     return AdminResponse.json(.encoded(jsonLine(summary)))
                 }

@@ -123,7 +123,7 @@ struct AdminRoutes: Sendable {
             }
             return (
                 "Not authorized: this is for the superuser, and for those whom the ACL of / names with all "
-                    + "permissions, as after setAcl / world:anyone:cdrwa,digest:USER:HASH:cdrwa",
+                    + "permissions, as after setAcl / world:anyone:cdrw,digest:USER:HASH:cdrwa",
                 .forbidden
             )
         case .writingAdministrator:

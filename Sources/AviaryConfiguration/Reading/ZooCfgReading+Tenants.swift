@@ -23,6 +23,9 @@ extension ZooCfgReading {
                         + "digits or underscores, and FIELD is one of \(known.joined(separator: ", "))"
                 )
             }
+            if entry.value.contains(" #") {
+                advise(entry, "includes the # and what follows; a comment needs a line of its own")
+            }
             fields[String(parts[1]), default: [:]][String(parts[2])] = entry
             if fields.count > Tenant.maximumCount {
                 throw refusal(entry, "is one tenant too many; the limit is \(Tenant.maximumCount)")

@@ -21,6 +21,8 @@ package struct LoadReading: Sendable {
         (slow, slowCount) = core.context.load.slow.take()
         for index in core.connections.slots.indices where core.connections.slots[index].exists {
             core.connections.slots[index].noteUnanswered(&core.context)
+            // It may yet turn out to be a four letter word, which is not counted.
+            if core.connections.slots[index].phase == .new { continue }
             let counts = exchange(&core.connections.slots[index].load, with: LoadCounts())
             if counts != LoadCounts() {
                 clients.append((core.connections.slots[index].loadSource, counts))

@@ -21,7 +21,7 @@ extension Monitor {
             $0.missingSchemes(of: identities).isEmpty ? $0.reader(with: identities) : nil
         }
         var report = report
-        report.redact(showsIdentities: false) { path in
+        report.redact { path in
             if settings.admin.exposesPaths { return path }
             guard let reader else { return "/" }
             let bytes = Array(path.utf8)

@@ -15,9 +15,9 @@ enum DataFile {
         -> [UInt8]?
     {
         guard let file = invocation.value(option.name) else { return nil }
-        if file == "-" && shell.settings.isInteractive {
+        if shell.settings.isInteractive, file == "-" || isStandardInput(file) {
             throw ShellError(
-                "--file - needs standard input, but the shell is reading commands from it; name a "
+                "--file \(file) needs standard input, but the shell is reading commands from it; name a "
                     + "file, or pass the command as arguments of 'aviary shell'")
         }
         do {
@@ -26,6 +26,14 @@ enum DataFile {
         } catch {
             throw ShellError("cannot read \(file == "-" ? "standard input" : file): \(error)")
         }
+    }
+
+    /// Whether a path, such as `/dev/stdin`, is another name of standard input.
+    private static func isStandardInput(_ file: String) -> Bool {
+        guard let named = try? Files.status(of: file),
+            let input = try? Files.status(of: "/dev/stdin")
+        else { return false }
+        return named.inode == input.inode && named.mode == input.mode
     }
 
     private static func contents(of file: String) throws(Errno) -> [UInt8] {

@@ -132,7 +132,7 @@ struct ServerProbe: Sendable {
             if let report = LoadReport(json: answer) { return .report(report) }
             if MemberSample.isRefusal(answer) {
                 return .problem(
-                    "refuses; log in as an administrator with --cert or --auth, or add load to its 4lw.commands.whitelist"
+                    "refuses; pass an administrator's --cert or correct --auth, or add load to its 4lw.commands.whitelist"
                 )
             }
             if answer.last == "\n" {

@@ -78,13 +78,18 @@ struct LiveTop {
         return events
     }
 
+    private static func clipped(_ line: String, to columns: Int) -> String {
+        DisplayWidth.of(line) <= columns
+            ? line : DisplayWidth.prefix(line, columns: columns - 1) + "…"
+    }
+
     private func draw() {
         let (rows, columns) = terminal.size
         var fitted = view
         let tableCount = view.groupings.count > 1 ? view.groupings.count + 1 : 1
-        fitted.limit = min(view.limit, max(1, (rows - 3) / tableCount - 2))
+        fitted.limit = min(view.limit, max(1, (rows - 4) / tableCount - 2))
         let lines = fitted.lines(of: fitted.summary(of: answers)).prefix(max(1, rows - 1))
-        let body = lines.map { "\u{1b}[2K\(DisplayWidth.prefix($0, columns: columns))\r\n" }
+        let body = lines.map { "\u{1b}[2K\(Self.clipped($0, to: columns))\r\n" }
             .joined()
         drawOnTerminal(
             "\u{1b}[H\(body)\u{1b}[J\u{1b}[\(rows);1H\(Self.help.prefix(max(0, columns - 1)))")

@@ -26,7 +26,11 @@ struct LoadPoller: Sendable {
     func poll() async -> Answers {
         // A member that was named twice must not count twice.
         var seen = Set<String>()
-        let servers = survey.servers.filter {
+        let isComplete = survey.configuration != nil && unreached.isEmpty
+        let known = survey.servers.filter {
+            !isComplete || $0.facts.id != nil || $0.facts.reach == .answers
+        }
+        let servers = known.filter {
             seen.insert($0.facts.id.map { "\($0)" } ?? $0.facts.name).inserted
         }
         let answers: Answers = await servers.concurrentMap { server in
@@ -51,7 +55,8 @@ struct LoadPoller: Sendable {
                     (
                         "any other member",
                         .problem(
-                            "is unknown, since the member list could not be read; name all members")
+                            "is unknown, since reading the member list needs a quorum, and conf in the whitelist or a login"
+                        )
                     )
                 ] : []
         }

@@ -27,6 +27,10 @@ struct TopView: Sendable {
         lines += summary.members.compactMap { member in
             member.problem.map { "Not measured: \(member.name) \($0)" }
         }
+        if summary.restricted {
+            lines.append(
+                "Not logged in as an administrator: identities and private paths are hidden.")
+        }
         for grouping in groupings {
             lines +=
                 [""]

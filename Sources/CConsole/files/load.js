@@ -11,7 +11,7 @@ import {bytes, visible} from '/console/format.js';
  * @typedef {{time: number, pending: boolean, member: string, client: Client, operation: string, path?: string,
  *     cause: string, waits: {total: number}}} Slow
  * @typedef {{seconds: number, members: {name: string, problem?: string}[], top: Record<string, Row[]>,
- *     slow: Slow[]}} Summary
+ *     slow: Slow[], restricted: boolean}} Summary
  */
 
 const refreshMilliseconds = 1900;
@@ -79,6 +79,7 @@ export function loadSection() {
         const summary = await ask('load', {seconds: period.value, sort: order.value});
         const missing = summary.members.filter(({problem}) => problem);
         return [...missing.map(({name, problem}) => h('p', {class: 'dim'}, `Not measured: ${name} ${problem}.`)),
+            summary.restricted && h('p', {class: 'dim'}, 'Identities and private paths are shown only to administrators.'),
             ...['Client', 'Path', 'Operation'].map((title) => ranking(summary, title)), slowRequests(summary.slow)];
     }
 

@@ -22,7 +22,8 @@ struct Reloader: Sendable {
                 "SIGHUP: nothing to reload, since the server was started without a zoo.cfg")
         }
         do throws(ConfigurationError) {
-            let (configuration, _) = try source.read()
+            let (configuration, warnings) = try source.read()
+            for warning in warnings { logger.log(warning) }
             applyLogLevel(of: configuration)
             let ignored = await server.reload(configuration)
             logger.notice(

@@ -64,7 +64,7 @@ struct ServerCommand: AsyncParsableCommand {
             let warnings: [ConfigurationWarning]
             (configuration, warnings) = try source.read()
             reloader.applyLogLevel(of: configuration)
-            for warning in warnings { log(warning, logger) }
+            for warning in warnings { logger.log(warning) }
             if let warning = configuration.plaintextWarning { logger.warning("\(warning)") }
         } catch {
             throw end(because: error.description, exitCode: 2)
@@ -84,14 +84,6 @@ struct ServerCommand: AsyncParsableCommand {
         }
     }
 
-    private func log(_ warning: ConfigurationWarning, _ logger: Logger) {
-        var metadata: Logger.Metadata = ["file": "\(warning.file)"]
-        if let line = warning.line { metadata["line"] = "\(line)" }
-        logger.log(
-            level: warning.isNote ? .info : .warning, "\(warning.key) \(warning.message)",
-            metadata: metadata)
-    }
-
     /// Prints the reason on standard error, in one line, and returns the exit code to throw.
     private func end(because reason: String, exitCode: Int32) -> ExitCode {
         writeToStandardError("aviary: \(reason)\n")
@@ -100,3 +92,13 @@ struct ServerCommand: AsyncParsableCommand {
 }
 
 extension Logger.Level: @retroactive ExpressibleByArgument {}
+
+extension Logger {
+    func log(_ warning: ConfigurationWarning) {
+        var metadata: Logger.Metadata = ["file": "\(warning.file)"]
+        if let line = warning.line { metadata["line"] = "\(line)" }
+        log(
+            level: warning.isNote ? .info : .warning, "\(warning.key) \(warning.message)",
+            metadata: metadata)
+    }
+}

@@ -126,6 +126,7 @@ class OneServer(TopCase):
         terminal.type("q")
         terminal.expect("<end>")
         self.assertEqual(0, terminal.process.wait(30))
+        self.assertIn("Not logged in as an administrator", self.ends(0, "top", server.hosts))
         self.assertNotIn("\x1b", self.ends(0, "top", server.hosts, "--for", "1m"))
 
     def test_a_stalled_fsync_is_blamed_on_the_disk_in_one_log_line(self):
@@ -182,7 +183,8 @@ class Members(TopCase):
         client.create("/mine", ephemeral=True)
         bystander, moved = first.client(), f"0x{client.client_id[0]:x}"
         self.assertEqual([401, 403], [self.shed(first, '{"percentage": 100}', login)[0] for login in (None, "bob:x")])
-        for body in ("", "{", "{}", '{"percentage": 101}', '{"session": "12"}'):
+        for body in ("", "{", "{}", '{"percentage": 101}', '{"session": "12"}', '{"host": "localhost"}',
+                     '{"hosts": "127.0.0.9", "percentage": 100}'):
             self.assertEqual(400, self.shed(first, body)[0], body)
         expected = {"connections_shed": 1, "percentage_requested": 100, "command": "shed_connections", "error": None}
         self.assertEqual((200, expected), self.shed(first, json.dumps({"session": moved})))
@@ -226,7 +228,8 @@ class Large(TopCase):
         def connect():
             return next(members).client(timeout_milliseconds=KEPT)
 
-        owner = connect()
+        # A limited client gets ping replies, which this client skips only if it pings.
+        owner = ensemble[1].client(timeout_milliseconds=KEPT, ping_seconds=5)
         bulk.complete(owner, [operations.create(path) for path in ("/quiet", "/wide", "/queue", "/flag")])
         owner.create("/large", bytes(500_000))
         bulk.complete(owner, (operations.multi([operations.create(f"/wide/{batch}-{index}") for index in range(1000)])
@@ -291,8 +294,7 @@ class Secured(InitCase):
     def test_the_administrator_of_an_initialized_ensemble_sees_identities_and_paths(self):
         folder = self.init("--servers", "localhost,localhost,localhost")
         configurations = sorted(folder.rglob("zoo.cfg"))
-        for configuration in configurations:
-            self.serve(configuration)
+        servers = [self.serve(configuration) for configuration in configurations]
         self.wait_until_serving(*configurations)
         client = self.kazoo(folder, "admin")
         for _ in range(500):
@@ -301,6 +303,10 @@ class Secured(InitCase):
         self.assertEqual(3, len(summary["members"]))
         self.assertEqual("/orders/pending", summary["top"]["path"][0]["name"])
         self.assertIn("x509:CN=admin", summary["top"]["path"][0]["client"]["identity"])
+        servers[0].kill()
+        servers[0].wait()
+        wait_until(lambda: any("Mode: leader" in self.says(each, "srvr") for each in configurations[1:]))
+        self.assertEqual(3, len(self.value("top", "--client-dir", folder / "clients/admin", code=3)["members"]))
 
 
 class InTheBrowser(browser.Browser):
