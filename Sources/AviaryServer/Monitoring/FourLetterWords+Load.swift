@@ -22,7 +22,7 @@ extension FourLetterWords {
                 || monitor.read({ $0.isAdministrator(caller.identities) })
         else { return completion(ByteBuffer(string: Self.refusal(of: LoadQuery.word))) }
         let seconds = query.seconds ?? LoadQuery.defaultSeconds
-        monitor.loadRecorder.report(seconds: seconds, if: { channel.isActive }) {
+        monitor.loadRecorder.report(seconds: seconds, for: channel) {
             [monitor] report in
             let bytes = ByteBuffer(
                 string: jsonLine(monitor.redacted(report, for: caller.identities)) + "\n")

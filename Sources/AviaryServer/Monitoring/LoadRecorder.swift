@@ -4,6 +4,7 @@ import AviarySystem
 import AviaryWire
 import Dispatch
 import Logging
+import NIOCore
 import Synchronization
 
 /// Moves the core's load readings into the history, and logs stalls, on a queue of its own.
@@ -20,13 +21,13 @@ final class LoadRecorder: Sendable {
 
     /// Calls `completion` on the recorder's queue, with a report that has not been redacted.
     ///
-    /// - Parameter isWanted: false once the requester has gone.
+    /// - Parameter channel: the requester's connection. Nothing is reported once it is closed.
     func report(
-        seconds: Int, if isWanted: @escaping @Sendable () -> Bool = { true },
+        seconds: Int, for channel: (any Channel)? = nil,
         then completion: @escaping @Sendable (LoadReport) -> Void
     ) {
         queue.async { [self] in
-            guard isWanted() else { return }
+            guard channel?.isActive ?? true else { return }
             takeReading()
             let connected = Set(
                 driver.state.withLock { $0.core.connectionViews }.map { "\($0.session)" })

@@ -38,7 +38,7 @@ extension Monitor {
         let hasCertificate =
             keys.sslQuorum && !keys.portUnification && keys.members.clientAuth == "need"
         let isTrusted = hasCertificate || keys.memberSASL.serverRequires
-        loadRecorder.report(seconds: seconds, if: { channel.isActive }) { [self] report in
+        loadRecorder.report(seconds: seconds, for: channel) { [self] report in
             var answers: [String: String] = [:]
             if isWhitelisted {
                 answers[LoadQuery.word] = jsonLine(isTrusted ? report : redacted(report, for: []))

@@ -53,6 +53,7 @@ class Values(ShellCase):
             (("set", "--file", "-"), b"", b"path data"),
             (("get", "--raw", "-s", self.path), b"", b"cannot be combined"),
             ((), f"set {self.path} --file -\n".encode(), b"reading commands from it"),
+            ((), f"set {self.path} --file /dev/stdin\n".encode(), b"reading commands from it"),
         ):
             with self.subTest(reason.decode()):
                 self.assertIn(reason, self.shell(*words, given=given, status=1).stderr)
@@ -83,7 +84,7 @@ class Mistakes(ShellCase):
             ("zk1:2181", r"Unknown command 'zk1:2181'. To connect, use 'connect zk1:2181'."),
             (f'set {self.path} {{"k": 1}}', r"Warning: set ignores 1 extra argument. Put quotes .*"),
             ("addauth digest bob:my long secret", r"Warning: addauth ignores 2 extra arguments. Put quotes .*"),
-            (f"create /short x world:anyone:r", r"Created .*"),
+            ("create /short x world:anyone:r", r"Created .*"),
         ):
             self.assertRegex(typist.run(line, r"(?s)\n(.*?)\n\[zk: ")[1], rf"\A{answer}\Z")
 

@@ -264,7 +264,8 @@ class Large(TopCase):
     def test_slow_disks_of_the_followers_are_the_quorum_to_the_leader(self):
         ensemble = self.ensemble()
         library = process_faults.build(self.folder)
-        disks = {each: process_faults.Conditions(self.folder / str(each.identity), library) for each in ensemble.members}
+        disks = {each: process_faults.Conditions(self.folder / str(each.identity), library)
+                 for each in ensemble.members}
         for member, disk in disks.items():
             member.environment = disk.environment
         ensemble.start()
