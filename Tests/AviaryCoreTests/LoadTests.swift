@@ -92,7 +92,7 @@ struct LoadTests {
     @Test func `a hidden or deleted node's descendants are not discoverable`() {
         let client = harness.client()
         _ = client.create("/app")
-        let acl = [ACL(permissions: .all, identity: Identity(scheme: "ip", id: "10.0.0.1"))]
+        let acl = [ACL(.all, "ip", "10.0.0.1")]
         _ = client.ask(.create) { $0.writeCreate("/app/private", acl: acl) }
         let shown = ["/", "/app", "/app/private", "/app/private/key", "/app/deleted/key"].map {
             String(
