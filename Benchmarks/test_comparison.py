@@ -1,19 +1,23 @@
 """What Scripts/bench makes of numbers: python3 -m unittest discover Benchmarks. Nothing is measured."""
+import contextlib
+import io
 import os
 import re
 import shutil
 import tempfile
 import types
 import unittest
+import unittest.mock
 import xml.dom.minidom
 
-from comparison import pages, results, steal
+from comparison import __main__ as program, pages, results, steal
+from comparison.bench import Bench
 from comparison.load import checked, complaint, median
 from comparison.options import DOCS, parse
 from comparison.pages import overview
 from comparison.plot import lines, rows
 from comparison.plot.scale import Linear, Log, label
-from comparison.sections import UNITS, neighbours
+from comparison.sections import UNITS, failover, memory, neighbours, tls
 
 SERVERS = ('aviary', 'apache')
 FAILED = [{'failed': 'it broke'}]
@@ -35,6 +39,8 @@ def broken():
 
 def found(unit):
     """Results of a unit in its shape, with a server that failed in one place."""
+    if unit == 'headline':
+        return {figure.unit: found(figure.unit) for figure in overview.FIGURES}
     kind = unit.removesuffix('-single').removesuffix('-ensemble')
     memory = {what: {'0': 20.0, '1000': 30.0} for what in ('nodes', 'watches', 'sessions')}
     shapes = {
@@ -109,7 +115,7 @@ class Page(unittest.TestCase):
     def test_a_unit_without_data_is_not_measured(self):
         text = self.write(['start'])
         parts = dict(re.findall(r'<!-- bench:(\S+) .*?-->\n(.*?)\n<!-- bench end -->', text, re.S))
-        self.assertEqual(set(UNITS) - {'start'}, {unit for unit, part in parts.items() if part == 'Not measured.'})
+        self.assertEqual(set(UNITS) - {'start', 'headline'}, {unit for unit, part in parts.items() if part == 'Not measured.'})
         self.assertEqual(len(overview.FIGURES), parts['summary'].count('| not measured |'))
 
     def test_the_page_in_docs_is_what_its_json_files_give(self):
@@ -125,16 +131,22 @@ class Page(unittest.TestCase):
         newer = document('start') | {'versions': {'apache': '3.9.5', 'aviary': '2.0'}, 'date': '2026-01-02'}
         self.assertIn('Aviary 2.0 and Apache 3.9.5, 2026-01-02. ', pages.summary(newer))
 
-    def test_the_summary_names_the_peer_of_each_figure(self):
+    def test_the_summary_shows_the_spread_and_the_rounds_of_each_figure(self):
         documents = dict.fromkeys(UNITS) | {
             'workloads-single': document('workloads-single'),
-            'neighbours-single': document('neighbours-single') | {'versions': {'apache': '3.9.5'}},
+            'tls': document('tls'),
             'failover': document('failover') | {'quick': True}}
         text = overview.part(documents)
-        self.assertIn('| CPU per get, one server, µs | 14 | 14 | 1 | Apache 3.8.0 |', text)
-        self.assertIn('flood of reads, one server, ms | 1 | 4 | 0.25 | Apache 3.9.5 |', text)
-        self.assertIn('session close, ms | 5 | - | - | Apache 3.9.5 |', text)
+        self.assertIn('| pipelined gets per second, one server | 14 (7–21) | 14 (7–21) | 1 | 3 of 1 s |', text)
+        self.assertIn('get without TLS, µs | - | 5 | - |', text)
         self.assertIn('is killed, ms | not measured |', text)
+
+    def test_the_page_has_no_dates_and_no_earlier_release(self):
+        with open(os.path.join(DOCS, 'benchmarks.md')) as f:
+            self.assertNotRegex(f.read(), r'20\d\d-\d\d-\d\d')
+        for unit in UNITS:
+            versions = (results.load(DOCS, unit) or {}).get('versions', {})
+            self.assertLessEqual(set(versions), {'aviary', 'apache', 'etcd'})
 
     def test_neighbours_show_ratios_failures_and_the_large_close(self):
         text = pages.summary(document('neighbours-ensemble'))
@@ -163,6 +175,68 @@ class Page(unittest.TestCase):
     def test_a_failed_run_is_a_dash_and_is_complained_of(self):
         self.assertIn('| create | - | - | - | 5 | 5 | 5 | - | - | - | - |', pages.summary(document('workloads-single')))
         self.assertEqual(['u create aviary: it broke'], results.complaints(found('workloads-single'), 'u'))
+
+
+class Headline(unittest.TestCase):
+    """The whole unit, with stand-ins for the servers and the load generators."""
+
+    def measure(self, *words):
+        """The page, and the seconds of each load on Apache."""
+        out = tempfile.mkdtemp()
+        self.addCleanup(shutil.rmtree, out)
+        loads = []
+
+        def load(server, seconds):
+            if server.name == 'apache':
+                loads.append(seconds)
+            return row(2.0 if server.name == 'aviary' else 8.0) | {'seconds': seconds}
+
+        @contextlib.contextmanager
+        def secure(_bench, name, *_):
+            server = types.SimpleNamespace(name=name)
+            server.load = server.cost = lambda *arguments: load(server, arguments[-1])['cpu_us_per_op']
+            yield server
+
+        def ensemble(_bench, name, *_, **__):
+            up = unittest.mock.MagicMock()
+            up.name, up.__enter__.return_value = name, up
+            return up
+
+        chosen = parse(['--only', 'headline', '--out', out, *words])
+        progress = unittest.mock.Mock(elapsed=lambda: 0)
+        stand_ins = (
+            unittest.mock.patch.object(Bench, 'ensemble', ensemble),
+            unittest.mock.patch('comparison.bench.zkload', lambda _tools, up, _words, seconds: load(up, seconds)),
+            unittest.mock.patch.object(tls, 'Server', secure),
+            unittest.mock.patch.object(memory, 'fill'),
+            unittest.mock.patch.object(memory, 'settled', return_value=30.0),
+            unittest.mock.patch.object(failover, 'one_round', return_value=row(9.0)),
+            unittest.mock.patch('comparison.machine.describe', return_value=document('tls')['machine']),
+            contextlib.redirect_stdout(io.StringIO()))
+        results.save(out, 'workloads-single', document('workloads-single'))
+        with contextlib.ExitStack() as stack:
+            for stand_in in stand_ins:
+                stack.enter_context(stand_in)
+            self.assertEqual([], program.measure('headline', chosen, Bench(chosen, None, progress, out)))
+        with open(os.path.join(out, 'benchmarks.md')) as f:
+            return f.read(), loads
+
+    def test_one_run_gives_every_figure_of_the_summary(self):
+        text, _ = self.measure()
+        self.assertNotIn('| not measured |', text)
+        self.assertNotIn(overview.FROM_SECTIONS, text)
+        self.assertEqual(9, text.count('| 2 (2–2) | 8 (8–8) | 0.25 | 5 of 5 s |'))
+        self.assertIn('million nodes, MiB | 30 (30–30) | 30 (30–30) | 1 | 5 |', text)
+        self.assertIn('is killed, ms | 9 (9–9) | 9 (9–9) | 1 | 5 |', text)
+
+    def test_shorter_options_still_give_a_warm_up_and_five_rounds_of_five_seconds(self):
+        _, loads = self.measure('--rounds', '1', '--seconds', '1')
+        self.assertEqual([seconds for cases in (2, 3, 4) for seconds in [10] * cases + [5] * 5 * cases], loads)
+
+    def test_a_quick_run_is_short_and_gives_no_figures(self):
+        text, loads = self.measure('--quick')
+        self.assertEqual({0.5}, set(loads))
+        self.assertEqual(len(overview.FIGURES), text.count('| not measured |'))
 
 
 class Numbers(unittest.TestCase):
@@ -253,6 +327,10 @@ class CommandLine(unittest.TestCase):
 
     def test_quick_figures_stay_out_of_docs(self):
         self.assertNotEqual(DOCS, parse(['--quick']).out)
+
+    def test_other_servers_are_refused_for_the_page_in_docs(self):
+        with self.assertRaises(SystemExit), contextlib.redirect_stderr(io.StringIO()):
+            parse(['--server', 'old=old server {cfg}', '--out', DOCS])
 
     def test_a_single_fault_stays_out_of_docs(self):
         self.assertNotEqual(DOCS, parse(['--fault', 'kill']).out)

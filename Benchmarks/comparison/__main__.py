@@ -60,7 +60,7 @@ def check_programs(chosen):
     if chosen.default_peer in commands and not any(chosen.apache.glob('zookeeper-3*.jar')):
         sys.exit(f'bench: {chosen.apache} has no jars of Apache ZooKeeper; run Tests/Live/run --only-install, '
                  'or give --apache or --peer')
-    if not chosen.aviary and (options.RELEASE in commands or 'tls' in chosen.units):
+    if not chosen.aviary and (options.RELEASE in commands or {'tls', 'headline'} & set(chosen.units)):
         subprocess.run(['Scripts/build', '--product', 'aviary'], cwd=options.ROOT, check=True)
     elif chosen.aviary and not os.access(chosen.aviary, os.X_OK):
         sys.exit(f'bench: {chosen.aviary} is no program; build it, or leave --aviary away')
@@ -79,6 +79,7 @@ def measure(unit, chosen, bench):
                 'took_seconds': round(seconds), 'date': datetime.date.today().isoformat(),
                 'versions': dict(bench.versions), 'steal': found.pop('steal', steal.share()),
                 'machine': machine.describe(bench.directory), 'results': found}
+    document.update(found.pop('method', {}))
     results.save(chosen.out, unit, document)
     page = pages.write(chosen.out, options.DOCS)
     bench.progress.line(f'{unit}: {duration(seconds)}; written to {page}')

@@ -1,7 +1,7 @@
 """What every section is given: the servers, the options, and a place for their files."""
 import tempfile
 
-from .load import SIZES, Tools, by_turns, zkload
+from .load import LONGEST_WARM_UP_SECONDS, SIZES, Tools, by_turns, zkload
 from .sections.storage import HEAP, fill, zkload_counting_snapshots
 from .servers import Ensemble
 
@@ -14,6 +14,7 @@ class Bench:
         self.options = options
         self.servers = options.servers  # name and command, in the order of the columns
         self.rounds, self.seconds, self.is_quick = options.rounds, options.seconds, options.quick
+        self.warm_up_seconds = min(LONGEST_WARM_UP_SECONDS, self.seconds)
         self.ports, self.progress = ports, progress
         self.directory = directory
         self.tools = Tools(directory)
@@ -65,7 +66,8 @@ class Bench:
                     if self.options.nodes and name != 'floor':
                         fill(self, up[-1], self.options.nodes)
                 load = zkload_counting_snapshots if self.options.nodes else zkload
-                return by_turns(self.tools, up, cases, self.rounds, self.seconds, self.progress, label, load)
+                return by_turns(self.tools, up, cases, self.rounds, self.seconds, self.progress, label, load,
+                                self.warm_up_seconds)
             finally:
                 for ensemble in up:
                     ensemble.kill()

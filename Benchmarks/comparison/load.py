@@ -69,14 +69,15 @@ def in_turn(ensembles, round_number):
     return ensembles if round_number % 2 else ensembles[::-1]
 
 
-def by_turns(tools, ensembles, cases, rounds, seconds, progress, label, load=zkload):
+def by_turns(tools, ensembles, cases, rounds, seconds, progress, label, load=zkload, warm_up=None):
     """Every case on every ensemble in every round: a drift of the machine hits all of them alike.
 
-    `cases` has the words for zkload by name. Round 0 warms up. The rows of each round by case and ensemble.
+    `cases` has the words for zkload by name. Round 0 warms up, for `warm_up` seconds if that is given.
+    The rows of each round by case and ensemble.
     """
     rows = {case: {e.name: [] for e in ensembles if takes(e, words)} for case, words in cases.items()}
     for number in range(rounds + 1):
-        length = seconds if number else min(LONGEST_WARM_UP_SECONDS, seconds)
+        length = seconds if number else warm_up or min(LONGEST_WARM_UP_SECONDS, seconds)
         for case, words in cases.items():
             for ensemble in in_turn(ensembles, number):
                 if ensemble.name not in rows[case]:

@@ -30,7 +30,8 @@ units:    {', '.join(UNITS)}
 workloads: {', '.join(WORKLOADS)}
 
 examples:
-  Scripts/bench                             everything: about two hours on a quiet machine
+  Scripts/bench                             everything: about two and a half hours on a quiet machine
+  Scripts/bench --only headline             the summary at the top of the page: about 25 minutes
   Scripts/bench --quick                     everything, much shortened; its figures say nothing
   Scripts/bench --only connections,start    two sections
   Scripts/bench --only get,set --rounds 5   two workloads, for a look
@@ -52,8 +53,9 @@ def parser():
     p.add_argument('--topology', choices=('single', 'ensemble', 'both'), default='both',
                    help='what needs a server by itself, or several (default: both)')
     p.add_argument('--rounds', type=int, help='of each measurement (default: 5, with --quick 1); memory, start, '
-                   'site-start and gaps take at most 3, barriers and ten-million 1')
-    p.add_argument('--seconds', type=float, help='of load in a round (default: 3, with --quick 0.5)')
+                   'site-start and gaps take at most 3, barriers and ten-million 1; headline takes at least 5')
+    p.add_argument('--seconds', type=float, help='of load in a round (default: 3, with --quick 0.5); '
+                   'headline takes at least 5')
     p.add_argument('--quick', action='store_true', help='few points, small trees, one round')
     p.add_argument('--out', metavar='DIRECTORY', help='where benchmarks.md and benchmarks/ go (default: docs, '
                    'with --quick, --server, --set, --nodes or --fault .build/bench); '
@@ -89,6 +91,8 @@ def parse(arguments=None):
     for name, full, quick in (('rounds', 5, 1), ('seconds', 3.0, 0.5), ('out', DOCS, QUICK)):
         if getattr(options, name) is None:
             setattr(options, name, quick if options.quick else full)
+    if options.server and os.path.realpath(options.out) == os.path.realpath(DOCS):
+        p.error('the page in docs compares no other builds; with --server, give --out another directory')
     if options.rounds < 1 or options.seconds < 0.1:
         p.error('--rounds takes 1 or more, and --seconds 0.1 or more')
     try:

@@ -13,6 +13,7 @@ from . import (connections, etcd, failover, gaps, machine, memory, neighbours, o
 from .tables import NOT_MEASURED
 
 PARTS = {
+    'headline': overview.headline,
     'workloads-single': workloads.part,
     'workloads-ensemble': workloads.part,
     'connections-single': connections.part,
@@ -39,8 +40,9 @@ PARTS = {
 
 # The page shows only the plots of these units, and the appendix their long tables.
 IN_APPENDIX = ('workloads-single', 'workloads-ensemble', 'connections-single', 'connections-ensemble',
-               'reads-single', 'reads-ensemble', 'memory', 'start', 'neighbours-single', 'neighbours-ensemble',
-               'gaps', 'etcd-single', 'etcd-ensemble', 'saturation', 'creates', 'barriers')
+               'reads-single', 'reads-ensemble', 'tls', 'memory', 'start', 'neighbours-single',
+               'neighbours-ensemble', 'gaps', 'failover', 'etcd-single', 'etcd-ensemble', 'saturation', 'creates',
+               'barriers')
 APPENDIX = 'benchmarks/tables.md'
 
 
@@ -68,15 +70,20 @@ def write(out, docs):
     plots = Plots(os.path.join(out, 'benchmarks'))
     appendix = ['# Benchmark tables', 'The figures of the [benchmarks](../benchmarks.md), which explain each workload.']
     for unit, document in documents.items():
-        content = part(document, plots) if document else NOT_MEASURED
+        if unit == 'headline':  # Its figures are the summary.
+            continue
+        content = part(document, plots, machine.warning) if document else NOT_MEASURED
         if document and unit in IN_APPENDIX:
-            appendix += [f'## {unit}', summary(document)]
+            appendix += [f'## {unit}', part(document, Plots(), machine.warning)]
             introduction, *rest = content.split('\n\n')
             images = [paragraph for paragraph in rest if paragraph.startswith('![')]
             content = '\n\n'.join([introduction, *images, f'[All figures]({APPENDIX}#{unit})'])
         text = replace(text, unit, content)
-    text = replace(text, 'machine', machine.part([d for d in documents.values() if d]))
-    text = replace(text, 'summary', overview.part(documents))
+    measured = [d for d in documents.values() if d]
+    appendix += ['## runs', machine.runs(measured)]
+    text = replace(text, 'machine', machine.part(measured))
+    note = machine.warning(documents['headline']) if documents['headline'] else overview.FROM_SECTIONS
+    text = replace(text, 'summary', f'{overview.part(documents)}\n\n{note}')
     os.makedirs(plots.directory, exist_ok=True)
     with open(os.path.join(out, APPENDIX), 'w') as f:
         f.write('\n\n'.join(appendix) + '\n')
@@ -92,10 +99,10 @@ def replace(text, name, content):
     return pattern.sub(lambda found: found[1] + content.strip() + '\n' + found[2], text)
 
 
-def part(document, plots):
+def part(document, plots, caption=machine.provenance):
     paragraphs = PARTS[document['unit']](document, plots)
     if document.get('versions'):
-        paragraphs[0] = f'{machine.provenance(document)} {paragraphs[0]}'
+        paragraphs[0] = f'{caption(document)} {paragraphs[0]}'.strip()
     if document.get('quick'):
         paragraphs.insert(0, '**Measured with `--quick`: these figures say nothing.**')
     return '\n\n'.join(paragraph for paragraph in paragraphs if paragraph)

@@ -1,6 +1,6 @@
 """What was measured, and where."""
 from .. import steal
-from .tables import NOT_MEASURED, release
+from .tables import MISSING, NOT_MEASURED, release, table
 
 
 def part(documents):
@@ -9,16 +9,31 @@ def part(documents):
     machines = {}
     for document in documents:
         machines.setdefault(describe(document), []).append(document['unit'])
+    versions = ', '.join(dict.fromkeys(each for document in documents for each in releases(document)))
     if len(machines) == 1:
-        return next(iter(machines))
-    return '\n'.join(f'- {", ".join(units)}: {text}' for text, units in machines.items())
+        return f'{versions}. {next(iter(machines))}'
+    return f'{versions}.\n\n' + '\n'.join(f'- {", ".join(units)}: {text}' for text, units in machines.items())
+
+
+def releases(document):
+    return [release(document, server) for server in sorted(document['versions'], key='aviary'.__ne__)]
+
+
+def runs(documents):
+    """Units can be measured singly, so each has its own versions and date."""
+    rows = [[d['unit'], ' and '.join(releases(d)), d.get('date', MISSING),
+             MISSING if d.get('steal') is None else f'{100 * d["steal"]:.1f} %'] for d in documents]
+    return table(['section', 'versions', 'date', 'CPU steal'], rows)
+
+
+def warning(document):
+    return steal.note(document['steal']) if (document.get('steal') or 0) > steal.NOISY_SHARE else ''
 
 
 def provenance(document):
-    """Units can be measured singly, so each states its own versions. Older results have no date."""
-    releases = ' and '.join(release(document, server) for server in sorted(document['versions'], key='aviary'.__ne__))
+    """The caption for a terminal. Older results have no date."""
     date = f', {document["date"]}' if 'date' in document else ''
-    return f'{releases}{date}. {steal.note(document.get("steal"))}'.strip()
+    return f'{" and ".join(releases(document))}{date}. {steal.note(document.get("steal"))}'.strip()
 
 
 def describe(document):

@@ -2,7 +2,7 @@
 import statistics
 
 from ..plot import lines
-from .tables import name, ratio, rounds, significant, table
+from .tables import medians_of, name, ratio, significant, table
 
 KINDS = {'nodes': 'nodes of 100 bytes', 'watches': 'watches', 'sessions': 'idle sessions'}
 MIB = 1024 ** 2
@@ -11,7 +11,7 @@ MIB = 1024 ** 2
 def part(document, plots):
     found = {kind: by_count(document['results'], kind) for kind in KINDS}
     count = len(next(iter(document['results'].values())))
-    return [f'Resident memory (`VmRSS`) in MiB, medians of {rounds(count)}; Apache with `-Xmx4g`.',
+    return [f'Resident memory (`VmRSS`) in MiB, {medians_of(count)}; Apache with `-Xmx4g`.',
             picture(document, found, plots), *(listing(kind, found[kind]) for kind in KINDS)]
 
 

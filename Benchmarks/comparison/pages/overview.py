@@ -1,62 +1,85 @@
-"""The summary at the top of the page: a few figures from the results of several units."""
+"""The summary at the top of the page: a few figures, each with its spread and its rounds."""
 
+import statistics
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from . import memory
-from .tables import MISSING, medians, ratio, release, significant, table
+from .tables import MISSING, ratio, significant, table
 
-# Picks each server's value from the results of a unit. None is a failed run.
-Pick = Callable[[Any], dict[str, float | None]]
+# Picks each server's values, one for each round, from the results of a unit. None is a failed round.
+Pick = Callable[[Any], dict[str, list[float | None]]]
+FROM_SECTIONS = "These figures come from the short runs of the sections below, not from `--only headline`."
 
 
 class Figure(NamedTuple):
     title: str
     unit: str
     pick: Pick
-    divisor: int = 1
+    is_timed: bool = True
 
 
-def median_at(*path: str, key: str) -> Pick:
-    def pick(found: Any) -> dict[str, float | None]:
+def rounds_at(*path: str, key: str) -> Pick:
+    def pick(found: Any) -> dict[str, list[float | None]]:
         for step in path:
             found = found.get(step, {})
-        return dict(medians(found, key))
+        return {server: [row.get(key) for row in rows] for server, rows in found.items()}
 
     return pick
 
 
+def million_nodes(found: Any) -> dict[str, list[float | None]]:
+    return {server: [row["nodes"].get("1000000") for row in rows] for server, rows in found.items()}
+
+
 FIGURES = (
-    Figure("CPU per get, one server, µs", "workloads-single", median_at("get", key="cpu_us_per_op")),
-    Figure("CPU per set, one server, µs", "workloads-single", median_at("set", key="cpu_us_per_op")),
-    Figure("CPU per set, three servers, µs", "workloads-ensemble", median_at("set", key="cpu_us_per_op")),
-    Figure("pipelined sets per second, three servers", "workloads-ensemble", median_at("set", key="ops_per_s")),
-    Figure("median latency of a lone set, three servers, µs", "workloads-ensemble",
-           median_at("set-latency", key="p50_us")),
-    Figure("quiet client's p99 beside a flood of reads, one server, ms", "neighbours-single",
-           median_at("neighbours", "flood-reads", key="p99_us"), 1000),
-    Figure("its longest wait at a large session close, ms", "neighbours-single",
-           median_at("neighbours", "close-ephemerals", key="max_us"), 1000),
-    Figure("memory with a million nodes, MiB", "memory",
-           lambda found: memory.by_count(found, "nodes").get("1000000", {})),
-    Figure("memory with ten million nodes, MiB", "ten-million",
-           lambda found: {server: row.get("rss_mb") for server, row in found["servers"].items()}),
-    Figure("write outage after the leader is killed, ms", "failover", median_at("kill", key="gap_ms")),
-    Figure("CPU per write beside etcd, three servers, µs", "etcd-ensemble", median_at("set", key="cpu_us_per_op")),
+    Figure("pipelined gets per second, one server", "workloads-single", rounds_at("get", key="ops_per_s")),
+    Figure("gets per second, 64 clients that send one at a time, one server", "workloads-single",
+           rounds_at("get-1by1", key="ops_per_s")),
+    Figure("pipelined sets per second, three servers", "workloads-ensemble", rounds_at("set", key="ops_per_s")),
+    Figure("sets per second, 64 clients that send one at a time, three servers", "workloads-ensemble",
+           rounds_at("set-1by1", key="ops_per_s")),
+    Figure("median latency of a single client's set, three servers, µs", "workloads-ensemble",
+           rounds_at("set-latency", key="p50_us")),
+    Figure("CPU per pipelined set, three servers, µs", "workloads-ensemble", rounds_at("set", key="cpu_us_per_op")),
+    Figure("CPU per pipelined get without TLS, µs", "tls", rounds_at("cpu", "get, plain", key="cpu_us_per_op")),
+    Figure("CPU per pipelined get with TLS, µs", "tls", rounds_at("cpu", "get, TLS", key="cpu_us_per_op")),
+    Figure("CPU to open and close a session with TLS, µs", "tls",
+           rounds_at("cpu", "open and close a session, TLS", key="cpu_us_per_op")),
+    Figure("memory with a million nodes, MiB", "memory", million_nodes, is_timed=False),
+    Figure("write outage after the leader is killed, ms", "failover", rounds_at("kill", key="gap_ms"), is_timed=False),
 )
 
 
 def part(documents: dict[str, Any]) -> str:
-    lines = [[figure.title, *cells(figure, documents[figure.unit])] for figure in FIGURES]
-    return str(table(["", "Aviary", "peer", "×", "measured against"], lines))
+    """Uses the unit `headline`. Without it, each figure comes from the section with the same workload."""
+    sources = by_unit(documents["headline"]) if documents["headline"] else documents
+    lines = [[figure.title, *cells(figure, sources[figure.unit])] for figure in FIGURES]
+    return str(table(["", "Aviary", "Apache", "×", "rounds"], lines))
+
+
+def headline(document: dict[str, Any], _plots: object) -> list[str]:
+    return ["Each cell has the median, and the lowest and the highest round.", part({"headline": document})]
+
+
+def by_unit(document: dict[str, Any]) -> dict[str, Any]:
+    return {unit: document | {"results": found} for unit, found in document["results"].items()}
 
 
 def cells(figure: Figure, document: dict[str, Any] | None) -> list[str]:
     """Runs with --quick, and comparisons of other servers, have no place in the summary."""
     values = figure.pick(document["results"]) if document and not document["quick"] else {}
-    if "aviary" not in values:
+    if not document or "aviary" not in values:
         return ["not measured", "", "", ""]
-    peer = next((server for server in values if server not in ("aviary", "floor")), None)
-    pair = [values["aviary"], values[peer] if peer else None]
-    shown = [significant(None if value is None else value / figure.divisor) for value in pair]
-    return [*shown, ratio(*pair), release(document, peer) if peer else MISSING]
+    (ours, our_text), (theirs, their_text) = (spread(values.get(server, [])) for server in ("aviary", "apache"))
+    length = f" of {document['seconds']:g} s" if figure.is_timed else ""
+    return [our_text, their_text, ratio(ours, theirs), f"{len(values['aviary'])}{length}"]
+
+
+def spread(values: list[float | None]) -> tuple[float | None, str]:
+    """The median, and its text with the lowest and the highest round. One failed round voids the figure."""
+    known = [value for value in values if value is not None]
+    if not known or len(known) < len(values):
+        return None, MISSING
+    middle = statistics.median(known)
+    extremes = f" ({significant(min(known))}–{significant(max(known))})" if len(known) > 1 else ""
+    return middle, significant(middle) + extremes

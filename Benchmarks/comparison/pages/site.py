@@ -42,5 +42,5 @@ def start(document: dict[str, Any], _plots: object) -> list[str]:
                 line += [" / ".join(significant(values.get(server)) for server in servers),
                          ratio(values.get(first), values.get(second))]
             lines.append(line)
-    return [f"Each cell is {' / '.join(map(name, servers))}; × compares the first two.",
+    return [f"Each cell is {' / '.join(map(name, servers))}; × divides the first by the second.",
             table(["", "nodes", *(head for unit in figures.values() for head in (unit, "×"))], lines)]

@@ -1,7 +1,7 @@
 """The time to the first answer."""
 from ..plot import lines
 from ..load import median
-from .tables import name, ratio, rounds, significant, table
+from .tables import medians_of, name, ratio, significant, table
 
 KINDS = {'snapshot': 'from a snapshot', 'logs': 'from logs alone'}
 DETAILS = {'peak_mb': 'peak MiB', 'snapshot_seconds': 's until its snapshot', 'fill_per_s': 'creates/s to fill'}
@@ -10,8 +10,8 @@ DETAILS = {'peak_mb': 'peak MiB', 'snapshot_seconds': 's until its snapshot', 'f
 def part(document, plots):
     found = document['results']
     count = len(next(iter(found['0']['snapshot'].values())))
-    return [f'Seconds from the start of the process to the first answer to a getData, page cache warm; medians of '
-            f'{rounds(count)}. Apache with `-Xmx4g`.', picture(document, plots), listing(found),
+    return [f'Seconds from the start of the process to the first answer to a getData, page cache warm; '
+            f'{medians_of(count)}. Apache with `-Xmx4g`.', picture(document, plots), listing(found),
             details(found)]
 
 

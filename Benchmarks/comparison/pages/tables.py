@@ -60,8 +60,12 @@ def rounds(count):
     return 'one round' if count == 1 else f'{count} rounds'
 
 
+def medians_of(count):
+    return rounds(count) if count == 1 else f'medians of {rounds(count)}'
+
+
 def times(document):
-    return f'Medians of {rounds(document["rounds"])} of {document["seconds"]:g} s'
+    return f'{medians_of(document["rounds"]).capitalize()} of {document["seconds"]:g} s'
 
 
 def topology(unit):

@@ -2,11 +2,12 @@
 
 A module's measure(bench, topology) gives plain data, which JSON can hold; keys are strings.
 """
-from . import (connections, etcd, failover, gaps, memory, neighbours, paper, reads, site, start, ten_million, tls,
-               workloads)
+from . import (connections, etcd, failover, gaps, headline, memory, neighbours, paper, reads, site, start, ten_million,
+               tls, workloads)
 
 # name: (section, topology, what measures it)
 UNITS = {
+    'headline': ('headline', 'ensemble', headline.measure),
     'workloads-single': ('workloads', 'single', workloads.measure),
     'workloads-ensemble': ('workloads', 'ensemble', workloads.measure),
     'connections-single': ('connections', 'single', connections.measure),

@@ -28,7 +28,6 @@ WORKLOADS = {
     'open and close a session': ('connect', '--connections', '8', '--depth', '1'),
     'get': ('get', '--connections', '16', '--depth', '32'),
 }
-WARM_UP_SECONDS = 2
 SHORT_SECONDS = 0.2
 SETTLE_SECONDS = 1.0
 KEPT_MILLISECONDS = 40_000
@@ -120,20 +119,28 @@ def measure_cpu(bench, servers):
                     cost = server.cost(bench.options.program, *case, bench.seconds)
                     found[title][server.name].append({'cpu_us_per_op': round(cost, 2)})
                 else:
-                    server.load(bench.options.program, *case, min(WARM_UP_SECONDS, bench.seconds))
+                    server.load(bench.options.program, *case, bench.warm_up_seconds)
         bench.say('tls: ' + (f'round {number} of {bench.rounds} done' if number else 'warmed up'))
     return found
 
 
+def commands(bench):
+    with_netty = apache_command(class_path(bench.options.apache))
+    return {name: with_netty if command == bench.options.default_peer else command
+            for name, command in bench.servers.items()}
+
+
+def measure_cpu_on_new_servers(bench):
+    with bench.folder('tls') as folder, contextlib.ExitStack() as stack:
+        servers = [stack.enter_context(Server(bench, name, command, folder))
+                   for name, command in commands(bench).items()]
+        return measure_cpu(bench, servers)
+
+
 def measure(bench, _topology):
     """CPU time of every round by case and server, and the KiB of an idle session by server."""
-    with_netty = apache_command(class_path(bench.options.apache))
-    commands = {name: with_netty if command == bench.options.default_peer else command
-                for name, command in bench.servers.items()}
-    with bench.folder('tls') as folder, contextlib.ExitStack() as stack:
-        servers = [stack.enter_context(Server(bench, name, command, folder)) for name, command in commands.items()]
-        found = {'cpu': measure_cpu(bench, servers), 'idle': {}}
-    for name, command in commands.items():
+    found = {'cpu': measure_cpu_on_new_servers(bench), 'idle': {}}
+    for name, command in commands(bench).items():
         with bench.folder('tls') as folder, \
                 Server(bench, name, command.replace('java ', f'java {COMPACT} ', 1), folder) as server:
             found['idle'][name] = [{'kib': round(server.session_kib(bench.options.sessions), 1)}]
