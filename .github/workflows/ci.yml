@@ -37,7 +37,7 @@ jobs:
       # The live tests create network namespaces, and leave orphans for an init process to reap.
       options: --init --privileged
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # The linters follow renames through the history.
           persist-credentials: false
@@ -48,7 +48,7 @@ jobs:
           cache: ${{ !startsWith(matrix.run, 'swift') }}
       - run: ${{ matrix.run }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: test-logs-${{ strategy.job-index }}
           path: .build/test-logs

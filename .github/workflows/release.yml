@@ -1,4 +1,4 @@
-# On a tag: the archive, the Debian package and the image for x86-64 and arm64, and the Helm chart.
+# On a tag: publishes the archive, the Debian package and the image for x86-64 and arm64, and the Helm chart.
 name: Release
 on:
   push:
@@ -14,14 +14,14 @@ jobs:
     timeout-minutes: 90
     container: swift:6.3-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: Scripts/release "$GITHUB_REF_NAME"
         env:
           DEBEMAIL: ${{ vars.DEBEMAIL }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: dist-${{ matrix.runner }}
           path: dist
@@ -37,11 +37,12 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: |
           docker build --tag "aviary:${GITHUB_REF_NAME#v}" --build-arg "AVIARY_COMMIT=${GITHUB_SHA::8}" \
+            --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
             --file Packaging/Containerfile .
           docker build --target symbols --output "$RUNNER_TEMP/symbols" --build-arg "AVIARY_COMMIT=${GITHUB_SHA::8}" \
             --file Packaging/Containerfile .
@@ -50,7 +51,7 @@ jobs:
         shell: bash
         env:
           ARCHITECTURE: ${{ matrix.architecture }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: image-${{ matrix.architecture }}
           path: aviary-*-image-*
@@ -59,11 +60,17 @@ jobs:
   publish:
     needs: [files, image]
     runs-on: ubuntu-24.04
-    timeout-minutes: 15
+    timeout-minutes: 30
     permissions:
       contents: write
+      packages: write
+    defaults:
+      run:
+        shell: bash
+    env:
+      REGISTRY: ${{ vars.REGISTRY }}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           path: parts
       - name: Collect the files
@@ -71,8 +78,39 @@ jobs:
         run: |
           mkdir dist
           find parts -type f ! -name SHA256SUMS -exec cp {} dist \;
+      - name: Push the image and the chart
+        if: env.REGISTRY != ''
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          repository=${GITHUB_REPOSITORY,,} # Registries accept only lower case.
+          image=$REGISTRY/$repository:$version
+          docker login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+          helm registry login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+
+          for architecture in amd64 arm64; do
+            docker load --input "dist/aviary-$version-image-$architecture.tar.gz"
+            docker tag "aviary:$version" "$image-$architecture"
+            docker push "$image-$architecture"
+          done
+          docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
+
+          # The published chart installs that image by default.
+          tar --extract --file "dist/aviary-$version.tgz"
+          sed -i "/^image:/,/^$/ {
+            s|^  registry: .*|  registry: \"$REGISTRY\"|
+            s|^  repository: .*|  repository: \"$repository\"|
+            s|^  tag: .*|  tag: \"$version\"|
+          }" aviary/values.yaml
+          helm template aviary aviary | grep -F "image: \"$image\""
+          helm package aviary --destination dist
+          helm push "dist/aviary-$version.tgz" "oci://$REGISTRY/$repository/charts"
+        env:
+          TOKEN: ${{ github.token }}
+      - name: Publish the release
+        run: |
           (cd dist && sha256sum -- *) > SHA256SUMS
-      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." dist/* SHA256SUMS
+          changelog=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md
+          gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See the [changelog]($changelog)." dist/* SHA256SUMS
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}

@@ -5,7 +5,7 @@ inputs:
     description: Whether to install micromamba, which Scripts/test needs to fetch Helm and Kubernetes.
     default: "false"
   cache:
-    description: Whether to cache the downloads of SwiftPM and of the tests.
+    description: Whether to cache the tests' dependencies. SwiftPM's downloads are cached in any case, except for a tag.
     default: "false"
 runs:
   using: composite
@@ -16,13 +16,18 @@ runs:
         apt-get -qq update
         apt-get -qq install -y bzip2 curl dpkg-dev procps python3 python3-dev python3-pip zlib1g-dev
     - if: inputs.micromamba == 'true'
-      uses: mamba-org/setup-micromamba@v2
+      uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none
-    - if: inputs.cache == 'true'
-      uses: actions/cache@v4
+    # A release must not depend on what earlier runs left behind.
+    - if: github.ref_type != 'tag'
+      uses: actions/cache@v6
       with:
-        path: |
-          ~/.cache/aviary-tests
-          ~/.cache/org.swift.swiftpm
-        key: dependencies-${{ runner.arch }}-${{ hashFiles('Package.swift', 'Scripts/support/*.py') }}
+        path: ~/.cache/org.swift.swiftpm
+        key: swiftpm-${{ hashFiles('Package.swift') }}
+        restore-keys: swiftpm-
+    - if: inputs.cache == 'true'
+      uses: actions/cache@v6
+      with:
+        path: ~/.cache/aviary-tests
+        key: tests-${{ runner.arch }}-${{ hashFiles('Scripts/support/*.py') }}
