@@ -47,7 +47,7 @@ package struct ServerCore: ~Copyable, Sendable {
     private let isHandedOnByAddress: any Sendable = true
 
     /// Whether the server is standalone or a member of an ensemble.
-    package enum Standing: Sendable {
+    package enum Topology: Sendable {
         case standalone
         case member(QuorumSettings, QuorumPeer.Recovered)
     }
@@ -58,7 +58,7 @@ package struct ServerCore: ~Copyable, Sendable {
     ///   - randomSeed: for the hash of watched paths and the snapshot schedule.
     package init(
         settings: ServerSettings, tree: consuming DataTree, authentication: Authentication,
-        standing: Standing = .standalone, storedSupporters: [ServerID] = [], randomSeed: UInt64,
+        topology: Topology = .standalone, storedSupporters: [ServerID] = [], randomSeed: UInt64,
         at now: Now
     ) {
         self.settings = settings
@@ -75,7 +75,7 @@ package struct ServerCore: ~Copyable, Sendable {
         audits = AuditTracker(seed: randomSeed)
         snapshotPolicy = SnapshotPolicy(settings: settings, seed: randomSeed)
         reaper = ContainerReaper(settings: settings, at: now)
-        switch standing {
+        switch topology {
         case .standalone:
             peer = QuorumPeer(alone: settings.server, lastZxid: pipeline.lastProposed)
             configuration = nil

@@ -53,7 +53,7 @@ package struct Server: Sendable {
         let core = ServerCore(
             settings: configuration.coreSettings(fileLimit: OwnProcess.fileLimit), tree: data.tree,
             authentication: authentication,
-            standing: configuration.standing(recovered: data.recovered),
+            topology: configuration.topology(recovered: data.recovered),
             storedSupporters: data.supporters, randomSeed: .random(in: 1...UInt64.max),
             at: Clock.now)
         let disk = DiskThreads(

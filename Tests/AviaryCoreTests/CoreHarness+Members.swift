@@ -25,7 +25,7 @@ extension CoreHarness {
             {
                 $0.server = ServerID(id)
                 change(&$0)
-            }, standing: .member(quorum, QuorumPeer.Recovered(lastZxid: lastZxid)))
+            }, topology: .member(quorum, QuorumPeer.Recovered(lastZxid: lastZxid)))
     }
 
     /// Server 3, which leads epoch 1 and is followed by server 1.

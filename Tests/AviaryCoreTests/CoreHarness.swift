@@ -28,7 +28,7 @@ final class CoreHarness {
     init(
         _ change: (inout ServerSettings) -> Void = { _ in },
         authentication: Authentication? = nil,
-        standing: ServerCore.Standing = .standalone,
+        topology: ServerCore.Topology = .standalone,
         tree: consuming DataTree = DataTree(hashSeed: 42, extendedTypes: true)
     ) {
         var settings = ServerSettings()
@@ -41,7 +41,7 @@ final class CoreHarness {
         core = ServerCore(
             settings: settings, tree: tree,
             authentication: authentication ?? Authentication(digest: Self.digest),
-            standing: standing, randomSeed: 7, at: now)
+            topology: topology, randomSeed: 7, at: now)
         step(.started)
     }
 

@@ -76,7 +76,7 @@ struct RecordedLeaderTests {
                 $0.server = ServerID(row.leader)
                 $0.maximumSessionTimeoutMilliseconds = 60_000
                 row.change(&$0)
-            }, standing: .member(quorum, QuorumPeer.Recovered(lastZxid: .zero)))
+            }, topology: .member(quorum, QuorumPeer.Recovered(lastZxid: .zero)))
     }
 
     private static func play(_ recording: Recording, _ row: Row, _ harness: CoreHarness) {

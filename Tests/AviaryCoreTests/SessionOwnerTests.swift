@@ -15,8 +15,8 @@ struct SessionOwnerTests {
         tracker.add(session, timeoutMilliseconds: 9, owner: follower, at: now)
         tracker.attach(session, to: .connection(connection), timeoutMilliseconds: 9, at: now)
         tracker.detach(session, from: connection)
-        #expect(tracker.standing(of: session, to: follower) == .moved)
+        #expect(tracker.checkSession(session, owner: follower) == .moved)
         tracker.attach(session, to: follower, timeoutMilliseconds: 9, at: now)
-        #expect(tracker.standing(of: session, to: follower) == .valid)
+        #expect(tracker.checkSession(session, owner: follower) == .valid)
     }
 }

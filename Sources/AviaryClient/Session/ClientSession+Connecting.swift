@@ -65,7 +65,7 @@ extension ClientSession {
         features = nil
         sasl = nil
         kerberos = nil
-        watches.forgetUnderWay()
+        watches.discardPendingRegistrations()
         if closeDeadline != nil {
             end(.closed)
             return

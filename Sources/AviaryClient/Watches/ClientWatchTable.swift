@@ -58,7 +58,7 @@ package struct ClientWatchTable<Watcher: Sendable>: Sendable {
     private var lists: [[Path: [Entry]]] = List.allCases.map { _ in [:] }
     private var places: [WatchID: Place] = [:]
     /// Counts in-flight registrations, whose server-side watches must not be removed.
-    private var underWay: [Interest: Int] = [:]
+    private var pendingRegistrations: [Interest: Int] = [:]
 
     package init() {}
 
@@ -71,18 +71,18 @@ package struct ClientWatchTable<Watcher: Sendable>: Sendable {
     }
 
     package mutating func beginAdding(_ kind: WatchKind, at path: Path) {
-        underWay[Interest(kind: kind, path: path), default: 0] += 1
+        pendingRegistrations[Interest(kind: kind, path: path), default: 0] += 1
     }
 
     package mutating func endAdding(_ kind: WatchKind, at path: Path) {
         let interest = Interest(kind: kind, path: path)
-        guard let count = underWay[interest] else { return }
-        underWay[interest] = count > 1 ? count - 1 : nil
+        guard let count = pendingRegistrations[interest] else { return }
+        pendingRegistrations[interest] = count > 1 ? count - 1 : nil
     }
 
     /// Discards in-flight registrations after a connection loss.
-    package mutating func forgetUnderWay() {
-        underWay = [:]
+    package mutating func discardPendingRegistrations() {
+        pendingRegistrations = [:]
     }
 
     /// - Returns: the request that removes the server-side watch, if no other watch needs it.
@@ -107,7 +107,7 @@ package struct ClientWatchTable<Watcher: Sendable>: Sendable {
     }
 
     func isWanted(_ kind: WatchKind, at path: Path) -> Bool {
-        if underWay[Interest(kind: kind, path: path)] != nil { return true }
+        if pendingRegistrations[Interest(kind: kind, path: path)] != nil { return true }
         return List.allCases.contains { $0.kind == kind && lists[$0.rawValue][path] != nil }
     }
 

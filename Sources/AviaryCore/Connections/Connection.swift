@@ -54,7 +54,7 @@ struct Connection: Sendable {
     var watchedLimit = 64
     /// How far the next frame has been applied, if it is a long setWatches.
     var setWatchesCursor: SetWatchesCursor?
-    var membership = TenantTable.Membership()
+    var tenancy = TenantTable.Tenancy()
     var statistics = ConnectionStatistics()
     /// The load since the last `LoadReading`.
     var load = LoadCounts.newConnection

@@ -19,7 +19,7 @@ extension ConnectionTable {
         if slots[Int(slot)].flow.buffers.blocksRequests || !slots[Int(slot)].flow.overdue.isEmpty {
             return .turn
         }
-        if slots[Int(slot)].membership.isDelayed(at: context.now) { return .rate }
+        if slots[Int(slot)].tenancy.isDelayed(at: context.now) { return .rate }
         if waitsForWindow(demand, on: slot, &context) { return .window }
         return isShortOfMemory && exceedsShare(demand, on: slot) ? .memory : nil
     }

@@ -113,7 +113,7 @@ struct ConnectionTable: ~Copyable, Sendable {
         var source = self[id.slot].loadSource
         source.session = .none
         context.load.add(self[id.slot].load, to: source)
-        tenants.release(self[id.slot].membership)
+        tenants.release(self[id.slot].tenancy)
         let hadRequests = !self[id.slot].flow.waiting.isEmpty
         defer { if hadRequests { openWindow(&context) } else { grantMemory(&context) } }
         while popWaiting(on: id.slot) != nil {}

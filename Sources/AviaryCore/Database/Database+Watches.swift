@@ -25,7 +25,7 @@ extension Database {
     ) {
         let pair =
             connections.tenants.isEmpty
-            ? .none : connections.tenants.pair(at: path, connections[slot].membership)
+            ? .none : connections.tenants.pair(at: path, connections[slot].tenancy)
         context.turnWork += Self.workPerWatch
         guard let number = watches.add(modes, at: path, slot: slot, tenants: pair) else { return }
         connections[slot].watched.append(number)

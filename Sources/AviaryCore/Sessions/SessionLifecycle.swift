@@ -280,7 +280,7 @@ struct SessionLifecycle: ~Copyable, Sendable {
     mutating func refusal(of id: SessionID, over link: LinkID, _ context: inout StepContext)
         -> ZooKeeperError?
     {
-        switch tracker.standing(of: id, to: .learner(link)) {
+        switch tracker.checkSession(id, owner: .learner(link)) {
         case .valid: return nil
         case .moved: return .sessionMoved
         case .closing: return .sessionExpired

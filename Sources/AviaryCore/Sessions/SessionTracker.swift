@@ -160,7 +160,7 @@ struct SessionTracker: Sendable {
     }
 
     /// The result of checking a session and its owner.
-    enum Standing {
+    enum CheckResult {
         case unknown
         case closing
         /// The session has another owner, or was detached.
@@ -171,7 +171,7 @@ struct SessionTracker: Sendable {
     /// Checks a session and its owner. `owner` claims a session that has not had an owner yet.
     ///
     /// Source: SessionTrackerImpl.checkSession, ZooKeeper 3.9.5.
-    mutating func standing(of id: SessionID, to owner: Owner) -> Standing {
+    mutating func checkSession(_ id: SessionID, owner: Owner) -> CheckResult {
         guard let place = sessions.index(forKey: id) else { return .unknown }
         if sessions.values[place].isClosing { return .closing }
         guard let current = sessions.values[place].owner else {

@@ -30,16 +30,16 @@ package enum TenantReload {
     private static func rejoinConnections(in core: inout ServerCore) {
         let slots = core.connections.slotsInUse
         // The connections that were within their tenant's limit keep their places.
-        let counted = slots.filter { core.connections[$0].membership.isCounted }
-        for slot in counted + slots.filter({ !core.connections[$0].membership.isCounted }) {
-            var membership = TenantTable.Membership()
+        let counted = slots.filter { core.connections[$0].tenancy.isCounted }
+        for slot in counted + slots.filter({ !core.connections[$0].tenancy.isCounted }) {
+            var tenancy = TenantTable.Tenancy()
             if !core.connections.tenants.isEmpty {
                 let writes =
                     core.connections[slot].flow.waiting.count
                     - core.connections[slot].flow.parkedCount
-                membership.writePayers = Deque(repeating: [], count: writes)
+                tenancy.writePayers = Deque(repeating: [], count: writes)
             }
-            core.connections[slot].membership = membership
+            core.connections[slot].tenancy = tenancy
             if core.connections[slot].phase != .new {
                 core.connections.tenants.join(
                     &core.connections.slots[Int(slot)], core.database.access)
@@ -59,7 +59,7 @@ package enum TenantReload {
         let next = core.database.watches.reassign(
             from: position, count: Database.watchesPerSlice, subtrees
         ) {
-            slots[Int($0)].membership.tenant
+            slots[Int($0)].tenancy.tenant
         }
         core.connections.tenants.watchRecountPosition = next
         return next != nil

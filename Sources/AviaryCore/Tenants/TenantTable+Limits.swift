@@ -12,19 +12,19 @@ extension TenantTable {
     /// - Returns: the tenant, if it is at its connection limit.
     @discardableResult
     mutating func join(_ connection: inout Connection, _ access: AccessControl) -> Tenant.ID? {
-        if connection.membership.identityCount != connection.identities.count {
-            release(connection.membership)
-            connection.membership.isCounted = false
-            connection.membership.identityCount = connection.identities.count
-            connection.membership.tenant = tenant(of: connection.identities, access)
+        if connection.tenancy.identityCount != connection.identities.count {
+            release(connection.tenancy)
+            connection.tenancy.isCounted = false
+            connection.tenancy.identityCount = connection.identities.count
+            connection.tenancy.tenant = tenant(of: connection.identities, access)
         }
-        guard let id = connection.membership.tenant, !connection.membership.isCounted else {
+        guard let id = connection.tenancy.tenant, !connection.tenancy.isCounted else {
             return nil
         }
         let limit = self[id].tenant.connections
         if limit > 0, self[id].usage.connections >= limit { return id }
         self[id].usage.connections += 1
-        connection.membership.isCounted = true
+        connection.tenancy.isCounted = true
         return nil
     }
 
@@ -79,16 +79,16 @@ extension TenantTable {
     ) -> Pace {
         if connection.phase == .new { return .proceed }
         join(&connection, access)
-        if connection.membership.isDelayed(at: now) { return .stillDelayed }
-        if connection.membership.resumeAt.take() != nil { return .proceed }
+        if connection.tenancy.isDelayed(at: now) { return .stillDelayed }
+        if connection.tenancy.resumeAt.take() != nil { return .proceed }
         let maximumDelay = Int64(connection.timeoutMilliseconds / Self.maximumDelaysPerTimeout)
         guard delay(frame, on: &connection, maximumMilliseconds: maximumDelay, at: now) else {
             return .proceed
         }
         let time = now.monotonicMilliseconds
         let answersPing =
-            connection.phase == .established && connection.membership.heartbeatAt <= time
-        if answersPing { connection.membership.heartbeatAt = time + maximumDelay / 2 }
+            connection.phase == .established && connection.tenancy.heartbeatAt <= time
+        if answersPing { connection.tenancy.heartbeatAt = time + maximumDelay / 2 }
         return .delay(answersPing: answersPing)
     }
 
@@ -105,8 +105,8 @@ extension TenantTable {
     ) -> Bool {
         let time = now.monotonicMilliseconds
         var resumeAt = time
-        connection.membership.payers = payers(of: frame, on: connection)
-        for id in connection.membership.payers {
+        connection.tenancy.payers = payers(of: frame, on: connection)
+        for id in connection.tenancy.payers {
             let readyAt = max(self[id].requests.readyAt, self[id].bytes.readyAt)
             if readyAt > time { self[id].usage.delayedRequests += 1 }
             resumeAt = max(resumeAt, readyAt)
@@ -115,24 +115,24 @@ extension TenantTable {
         }
         resumeAt = min(resumeAt, time + maximumMilliseconds)
         if resumeAt == time { return false }
-        connection.membership.resumeAt = resumeAt
+        connection.tenancy.resumeAt = resumeAt
         delays.insert(Delay(resumeAt: resumeAt, connection: connection.id))
         return true
     }
 
     /// Charges a request that was just processed. If it is a write, its reply is charged later.
     mutating func charge(requestBytes bytes: Int, on connection: inout Connection, at now: Now) {
-        let payers = connection.membership.payers
+        let payers = connection.tenancy.payers
         charge(bytes, to: payers, at: now)
         let writes = connection.flow.waiting.count - connection.flow.parkedCount
-        if writes > connection.membership.writePayers.count {
-            connection.membership.writePayers.append(payers)
+        if writes > connection.tenancy.writePayers.count {
+            connection.tenancy.writePayers.append(payers)
         }
     }
 
     /// Charges the reply to a connection's oldest write.
     mutating func charge(replyBytes: Int, on connection: inout Connection, at now: Now) {
-        charge(replyBytes, to: connection.membership.writePayers.popFirst() ?? [], at: now)
+        charge(replyBytes, to: connection.tenancy.writePayers.popFirst() ?? [], at: now)
     }
 
     mutating func charge(_ bytes: Int, to payers: [Tenant.ID], at now: Now) {
@@ -149,7 +149,7 @@ extension TenantTable {
             let code = OpCode(rawValue: header.type), code.isMetered,
             !connection.identities.contains(.superUser)
         else { return [] }
-        var payers = connection.membership.tenant.map { [$0] } ?? []
+        var payers = connection.tenancy.tenant.map { [$0] } ?? []
         if subtrees.isEmpty { return payers }
         if code == .multi || code == .multiRead {
             for operation in (try? OperationOutline.all(in: code, reader)) ?? [] {
@@ -164,8 +164,8 @@ extension TenantTable {
 
     // MARK: Watches and ephemeral nodes
 
-    func pair(at path: RawSpan, _ membership: Membership) -> TenantPair {
-        TenantPair(identity: membership.tenant, subtree: subtrees[path])
+    func pair(at path: RawSpan, _ tenancy: Tenancy) -> TenantPair {
+        TenantPair(identity: tenancy.tenant, subtree: subtrees[path])
     }
 
     mutating func checkWatchLimit(
@@ -175,7 +175,7 @@ extension TenantTable {
             watches.modes(at: path, slot: connection.id.slot).isEmpty,
             !connection.identities.contains(.superUser)
         else { return }
-        for id in pair(at: path, connection.membership).ids {
+        for id in pair(at: path, connection.tenancy).ids {
             let limit = self[id].tenant.watches
             guard limit > 0, watches.tenantCounts[id] >= limit else { continue }
             self[id].usage.refusals += 1

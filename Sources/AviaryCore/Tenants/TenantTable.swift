@@ -13,7 +13,7 @@ struct TenantTable: ~Copyable, Sendable {
     }
 
     /// A connection's tenant state.
-    struct Membership: Sendable {
+    struct Tenancy: Sendable {
         var tenant: Tenant.ID?
         /// Whether the connection is counted against its tenant's connection limit.
         var isCounted = false
@@ -140,8 +140,8 @@ struct TenantTable: ~Copyable, Sendable {
         return identities.first { access.matches($0.identity, own) }?.tenant
     }
 
-    mutating func release(_ membership: Membership) {
-        if membership.isCounted, let id = membership.tenant { self[id].usage.connections -= 1 }
+    mutating func release(_ tenancy: Tenancy) {
+        if tenancy.isCounted, let id = tenancy.tenant { self[id].usage.connections -= 1 }
     }
 
     mutating func noteProposed(_ change: EphemeralChange, at zxid: Zxid) {

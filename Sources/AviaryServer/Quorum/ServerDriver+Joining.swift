@@ -97,7 +97,7 @@ extension ServerDriver {
 }
 
 extension ServerConfiguration {
-    func standing(recovered: QuorumPeer.Recovered) -> ServerCore.Standing {
+    func topology(recovered: QuorumPeer.Recovered) -> ServerCore.Topology {
         if ensemble == nil { return .standalone }
         var settings = quorumSettings()
         let now = Clock.now

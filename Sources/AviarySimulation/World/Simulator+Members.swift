@@ -85,7 +85,7 @@ extension Simulator {
         quorum.incarnation = incarnations.next()
         let core = ServerCore(
             settings: member.settings, tree: tree, authentication: Authentication(digest: nil),
-            standing: isAlone ? .standalone : .member(quorum, recovered),
+            topology: isAlone ? .standalone : .member(quorum, recovered),
             randomSeed: random.next(), at: time)
         let server = LiveServer(member, core: core, state: startup.state, log: log, store: store)
         server.hadRecoveringFile = hadRecoveringFile

@@ -61,7 +61,7 @@ struct EnsemblePlan: Sendable {
             self.successor = successor
             try moveLeadership(byHandOver: leaderHandsOver)
         }
-        try bringIn(target)
+        try planCatchUp(target)
         try changeVoters(to: target)
         for member in configuration.members where target.member(member.id) == nil {
             try take("server \(member.id) is removed", without: member.id)
@@ -138,7 +138,7 @@ struct EnsemblePlan: Sendable {
 
     /// Plans the steps that sync every new member and future voter. They sync as observers, so that
     /// no write has to wait for them.
-    private mutating func bringIn(_ target: EnsembleConfiguration) throws {
+    private mutating func planCatchUp(_ target: EnsembleConfiguration) throws {
         for member in target.members where !configuration.voters.contains(member.id) {
             let id = member.id
             let isNew = configuration.member(id) == nil

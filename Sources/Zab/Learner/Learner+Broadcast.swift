@@ -58,7 +58,7 @@ extension Learner {
     }
 
     /// Continues after more of the log has become durable.
-    mutating func persistedMore(
+    mutating func logPersisted(
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         switch stage {

@@ -8,7 +8,7 @@ extension Learner {
         switch event {
         case .persisted:
             progressed(at: now, into: &effects)
-            persistedMore(at: now, &durable, into: &effects)
+            logPersisted(at: now, &durable, into: &effects)
         case .installProgressed: progressed(at: now, into: &effects)
         case .digestMismatch: reportMismatch(into: &effects)
         case .epochsSaved: epochsSaved(at: now, &durable, into: &effects)

@@ -298,7 +298,7 @@ extension Learner {
             see(configuration, &durable, into: &effects)
             if !capabilities.sendsSummaries { durable.join(epoch, into: &effects) }
             stage = .persisting(durable.appended)
-            persistedMore(at: now, &durable, into: &effects)
+            logPersisted(at: now, &durable, into: &effects)
         case .upToDate:
             guard stage == .synchronized, let acknowledgedAt = synchronization?.acknowledgedAt
             else {

@@ -263,7 +263,7 @@ struct Learner: Sendable {
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         if nextBatch.take() != nil {
-            persistedMore(at: now, &durable, into: &effects)
+            logPersisted(at: now, &durable, into: &effects)
             if isActive { receiveHeld(at: now, &durable, into: &effects) }
         }
         // A leader that is not read is not silent, and no election could begin before the disk is done.
