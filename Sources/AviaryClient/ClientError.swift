@@ -153,7 +153,7 @@ extension ZooKeeperError {
         case .reconfigInProgress: "another reconfiguration is under way; try again"
         case .throttledOp: "the server is throttling; try again later"
         case .authFailed: "the server does not accept the credentials"
-        case .sessionClosedRequireAuth: "the server wants clients to authenticate first"
+        case .sessionClosedRequireAuth: "the server requires clients to authenticate first"
         case .ephemeralOnLocalSession: "a local session cannot have ephemeral nodes"
         case .marshallingError: "the server could not read the request, or it is not allowed there"
         case .systemError: "the server refused it: \(self) (\(rawValue)); \(Self.fullTreeHint)"

@@ -10,7 +10,7 @@ package enum ToolExit {
     package static let unusable = ExitCode(2)
 
     package static let help = """
-        Exit status: 0 all is well; 1 damage or a difference was found; 2 wrong use, or something \
+        Exit status: 0 all is well; 1 damage or a difference was found; 2 wrong usage, or something \
         could not be read or written.
         """
 

@@ -225,8 +225,8 @@ extension DoctorCheck {
         return .all([
             (
                 .soon,
-                "In about \(days < 1 ? "\((days * 24).whole) hours" : "\(days.whole) days") the numbers of "
-                    + "transactions run out, and a new leader is forced.",
+                "In about \(days < 1 ? "\((days * 24).whole) hours" : "\(days.whole) days") the epoch's "
+                    + "zxids run out, which forces an election.",
                 "Restart the leader at a quiet hour; that begins a new epoch."
             )
         ])

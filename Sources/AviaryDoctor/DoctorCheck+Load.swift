@@ -31,7 +31,7 @@ extension DoctorCheck {
         return (
             .soon,
             "A write of \(size.whole) bytes went through \(member.name); at \(juteLimit.whole) the connection is "
-                + "closed.", "Keep large values elsewhere, and their address here."
+                + "closed.", "Store large values elsewhere, and only a reference here."
         )
     }
 
@@ -137,7 +137,7 @@ extension DoctorCheck {
                     .note,
                     "\(busiest.key) holds \(busiest.value.count - possibleOwners) sessions with \(member.name) that do nothing and own "
                         + "nothing.",
-                    "A client is made for each request, and never closed. Keep one for each process."
+                    "The program may open a client per request, and never close it. Use one per process."
                 )
             })
     }

@@ -189,7 +189,7 @@ extension DoctorCheck {
         let ids = view.indispensableVoters.map(\.description).joined(separator: " or ")
         let problem =
             view.spareVoters < 0
-            ? "With these groups and weights, the voters in sync are no quorum."
+            ? "With these groups and weights, the voters in sync are not a quorum."
             : "With these groups and weights, the failure of server \(ids) loses quorum."
         if states.allSatisfy({ $0 == .inSync }) {
             return .all([

@@ -11,7 +11,7 @@ struct TestingDirectory: Sendable {
             try FileManager.default.createDirectory(at: url, withIntermediateDirectories: true)
         } catch {
             throw TestingError(
-                "cannot make \(url.path) for a server's data: \(error); free some room there, or "
+                "cannot make \(url.path) for a server's data: \(error); free disk space there, or "
                     + "set TMPDIR to a directory that can be written")
         }
         path = url.path

@@ -129,9 +129,9 @@ public final class TestingEnsemble: Sendable {
         let running = members.count { $0.isRunning }
         guard 2 * running > members.count else {
             throw TestingError(
-                "\(running) of \(members.count) members run, which is no majority; restart some")
+                "\(running) of \(members.count) members run, which is not a majority; restart some")
         }
-        try await wait(timeout, until: "all members that run serve clients") {
+        try await wait(timeout, until: "all running members serve clients") {
             leader != nil && members.allSatisfy { $0.isServing || !$0.isRunning }
         }
     }

@@ -19,7 +19,7 @@ func wait(
     let end = ContinuousClock.now + limit
     while try !condition() {
         guard ContinuousClock.now < end else {
-            throw TestingError("after \(limit) it was still not so that \(claim)")
+            throw TestingError("after \(limit) this is still not true: \(claim)")
         }
         try await Task.sleep(for: .milliseconds(2))
     }

@@ -126,7 +126,7 @@ public final class TestingServer: Sendable {
             let logger = logger
             server = try await Server.start(configuration, admin: AdminServer.self, logger: logger)
             { error in
-                logger.critical("the server is of no use any more", metadata: ["error": "\(error)"])
+                logger.critical("the server has failed", metadata: ["error": "\(error)"])
             }
         } catch {
             throw TestingError("the server did not start: \(error.message)")

@@ -32,7 +32,7 @@ struct Aviary: AsyncParsableCommand {
               aviary server zoo.cfg --log-level debug
                   Serve, and log each connection.
               aviary shell -server 127.0.0.1:2181
-                  Look inside; so does ZooKeeper's own zkCli.sh.
+                  Read and change nodes. ZooKeeper's own zkCli.sh works too.
               aviary tree /app --follow
                   Open and close its nodes, and see them change.
               aviary lock /locks/nightly -- ./report

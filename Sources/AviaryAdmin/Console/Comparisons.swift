@@ -87,7 +87,7 @@ final class Comparisons: Sendable {
             return !state.isBusy
         }
         guard isFree else {
-            return .error("Another comparison is going on; try again soon.", .serviceUnavailable)
+            return .error("Another comparison is running; try again soon.", .serviceUnavailable)
         }
         return .later { loop in
             NIOThreadPool.singleton.runIfActive(eventLoop: loop) {

@@ -21,7 +21,7 @@ struct ConsoleWriting: Sendable {
             request.decodedBody(as: Request.Body.self).flatMap {
                 action(Request(body: $0, principal: request.principal))
             }
-                ?? .error("The request is not complete.", .badRequest)
+                ?? .error("The request is incomplete.", .badRequest)
         }
     }
 
@@ -193,7 +193,7 @@ struct ConsoleWriting: Sendable {
     private static func sentence(_ error: ZooKeeperError) -> String {
         switch error {
         case .badVersion:
-            "Somebody has changed this node since you read it. Look at it again before you write."
+            "Somebody has changed this node since you read it. Reload it before you write."
         case .noAuth: "The ACL does not let you do this."
         case .noNode: "There is no such node."
         case .nodeExists: "The node already exists."

@@ -21,7 +21,7 @@ actor Handover<Value: Sendable>: SerialExecutor {
     var value: Value {
         state.withLock { state in
             guard case .given(let value) = state else {
-                preconditionFailure("nobody runs here before the value is given")
+                preconditionFailure("a waiter resumes only after its value is set")
             }
             return value
         }

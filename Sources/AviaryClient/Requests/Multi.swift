@@ -94,7 +94,7 @@ public struct MultiResults: Sendable {
     /// - Precondition: the key belongs to this multi.
     public subscript(_ result: Multi.Result<CreatedNode>) -> CreatedNode {
         guard case .created(let path, let stat) = replies[result.index] else {
-            preconditionFailure("the result is of another multi")
+            preconditionFailure("the result belongs to another multi")
         }
         return CreatedNode(
             path: path.stripped(of: chroot), stat: stat ?? statOfNewNode, sentAt: sentAt)
@@ -113,7 +113,7 @@ public struct MultiResults: Sendable {
     /// - Precondition: the key belongs to this multi.
     public subscript(_ result: Multi.Result<Stat>) -> Stat {
         guard case .dataSet(let stat) = replies[result.index] else {
-            preconditionFailure("the result is of another multi")
+            preconditionFailure("the result belongs to another multi")
         }
         return stat
     }
@@ -162,7 +162,7 @@ public struct MultiReadResults: Sendable {
         switch replies[result.index] {
         case .data(let reply): .success(NodeData(reply))
         case .error(let code): .failure(error(code, "getData", result.index))
-        default: preconditionFailure("the result is of another multiRead")
+        default: preconditionFailure("the result belongs to another multiRead")
         }
     }
 
@@ -171,7 +171,7 @@ public struct MultiReadResults: Sendable {
         switch replies[result.index] {
         case .children(let names): .success(names.map(\.description))
         case .error(let code): .failure(error(code, "getChildren", result.index))
-        default: preconditionFailure("the result is of another multiRead")
+        default: preconditionFailure("the result belongs to another multiRead")
         }
     }
 

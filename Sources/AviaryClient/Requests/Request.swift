@@ -48,7 +48,7 @@ struct ReplyContext {
     var watch: Watch?
 
     func requiredWatch() -> Watch {
-        guard let watch else { preconditionFailure("a request that watches has a watch") }
+        guard let watch else { preconditionFailure("a request with a watch flag has a watch") }
         return watch
     }
 }

@@ -159,7 +159,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     package var unreachability: String {
         if kerberos == .awaitingTicket { return "\(hosts.current) \(silence)" }
         return phase == .idle
-            ? "nobody has called run(), which connects: call it in a task of its own"
+            ? "run() has not been called; it connects, so call it in a separate task"
             : "no server can be used: \(hosts.report)"
     }
 

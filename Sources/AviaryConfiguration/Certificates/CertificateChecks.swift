@@ -80,7 +80,7 @@ package struct CertificateChecks: Sendable {
             TLSFinding(
                 opening == nil ? .apache : .wrong,
                 "\(shared) is trusted for clients and for members, so that \(condition) a client's certificate may "
-                    + "open the ports between members, past all access control lists; give members an authority "
+                    + "open the ports between members, and bypass all ACLs; give members a CA "
                     + "of their own")
         ]
     }

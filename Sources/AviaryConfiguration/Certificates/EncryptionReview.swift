@@ -91,7 +91,7 @@ package struct EncryptionReview: Sendable {
             add(side, .wrong, "\(key) is set, and nothing uses it: TLS needs \(use) too")
         } else {
             let way =
-                "aviary init --for FILE makes certificates, and shows the way to TLS without a stop"
+                "aviary init --for FILE makes certificates, and shows how to move to TLS without downtime"
             add(side, .note, "not encrypted; \(way)")
         }
     }
@@ -131,8 +131,8 @@ package struct EncryptionReview: Sendable {
         } else {
             add(
                 .clients, .note,
-                "clientPort \(configuration.clientPort) takes clients without TLS, from everywhere; "
-                    + "clientPortAddress=127.0.0.1 ends that")
+                "clientPort \(configuration.clientPort) accepts clients without TLS on all addresses; "
+                    + "clientPortAddress=127.0.0.1 prevents that")
         }
         if encryption.secureClientPort >= 0, !keys.contains("serverCnxnFactory") {
             add(

@@ -23,7 +23,7 @@ struct JAASTokens {
         skipBlanks()
         guard let first = rest.first else { return nil }
         if first == "\"" { return Token(text: try quoted(), isQuoted: true) }
-        if first == "'" { throw error("has a text in single quotes; write it in double ones") }
+        if first == "'" { throw error("has a string in single quotes; use double quotes") }
         if Self.signs.contains(first) {
             rest.removeFirst()
             return Token(text: String(first), isQuoted: false)
@@ -91,12 +91,12 @@ struct JAASTokens {
             case "\"": return text
             case "\\":
                 guard let escaped = rest.popFirst() else { break }
-                if escaped.isNewline { throw error("has a text whose quotes are not closed") }
+                if escaped.isNewline { throw error("has a string without a closing quote") }
                 text.append(unescape(escaped))
-            case _ where character.isNewline: throw error("has a text whose quotes are not closed")
+            case _ where character.isNewline: throw error("has a string without a closing quote")
             default: text.append(character)
             }
         }
-        throw error("has a text whose quotes are not closed")
+        throw error("has a string without a closing quote")
     }
 }

@@ -93,7 +93,7 @@ package struct EnsembleReader {
 
     private func reason(for violation: MemberRules.Violation, of id: ServerID) -> String {
         switch violation {
-        case .invalidID: "has a number that cannot be a server's; write one from 1 to 254"
+        case .invalidID: "has an invalid server id; write one from 1 to 254"
         case .idTooHighForExtendedTypes:
             "has a number above \(MemberRules.highestExtendedID), which "
                 + "extendedTypesEnabled=true does not allow; write one from 1 to 254"

@@ -53,7 +53,7 @@ extension ZooCfgReading {
         case .digestAlgorithm:
             guard let algorithm = DigestAlgorithm(javaName: entry.value) else {
                 let known = DigestAlgorithm.allCases.map(\.rawValue).joined(separator: ", ")
-                throw refusal(entry, "is not a digest that is known; write one of \(known)")
+                throw refusal(entry, "is not a known digest; write one of \(known)")
             }
             configuration.security.digestAlgorithm = algorithm
         case .snapshotSizeFactor:

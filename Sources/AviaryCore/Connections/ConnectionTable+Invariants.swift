@@ -47,7 +47,7 @@ extension ConnectionTable {
         precondition(
             all.reduce(0) { $0 + $1.flow.expectedReplyBytes } == throttle.expectedReplyBytes,
             "expected replies are counted")
-        precondition(cost == throttle.outstandingCost, "what waits is counted")
+        precondition(cost == throttle.outstandingCost, "waiting requests are counted")
         precondition(parked == throttle.parkedCount, "parked requests are counted")
         precondition(
             all.count { !$0.flow.waiting.isEmpty } == throttle.waitingConnectionCount,

@@ -161,7 +161,7 @@ struct WritePipeline: ~Copyable, Sendable {
     /// Discards an entry that was not proposed because the leader ran out of zxids and stepped
     /// down. Otherwise the entry would be applied along with a later leader's first transaction.
     mutating func forgetUnproposed(_ zxid: Zxid) {
-        precondition(inFlight.last?.zxid == zxid, "a leader stays if it has proposed")
+        precondition(inFlight.last?.zxid == zxid, "the unproposed entry is the last in flight")
         inFlight.removeLast()
         lastProposed = Zxid(zxid.rawValue - 1)
     }

@@ -350,7 +350,7 @@ extension DataTree {
             parent: parent, isCounted: isCounted, content: content)
         node.nextSibling = sibling
         let id = nodes.insert(consume node)
-        precondition(path.isEmpty == (id == .root), "the root is the first node and no other is")
+        precondition(path.isEmpty == (id == .root), "only the first node is the root")
         if sibling != .none { nodes[sibling].previousSibling = id }
         if let owner = stat.owner.session(extendedTypes: extendedTypes) {
             nodes[id].ownerIndex = ephemerals[owner, default: []].appendReturningIndex(id)

@@ -7,7 +7,7 @@ extension DataTree {
         var count = Recount()
         visit(.root, [], &count)
         forEachDescendant(of: .root) { visit($0, path(of: $0).bytes, &count) }
-        precondition(count.nodes == nodes.count, "every node hangs from the root")
+        precondition(count.nodes == nodes.count, "every node is reachable from the root")
         precondition(index.count == nodes.count - 1, "every node but the root is in the index")
         precondition(digest == count.digest, "the digest is the sum of the nodes' digests")
         // The root's stored path is empty, but counts as `/`.
@@ -49,7 +49,7 @@ extension DataTree {
         if node.acl != .openToAll { count.aclKeys.insert(node.acl.snapshotKey) }
         if let owner = node.owner.session(extendedTypes: extendedTypes) {
             count.ephemerals[owner, default: []].insert(id)
-            precondition(ephemerals[owner]?[node.ownerIndex] == id, "a node knows its place")
+            precondition(ephemerals[owner]?[node.ownerIndex] == id, "a node stores its own index")
         } else if node.owner != .none {
             count.reapableCount += 1
         }
@@ -73,7 +73,7 @@ extension DataTree {
         var child = nodes[id].firstChild
         while child != .none {
             precondition(nodes[child].parent == id, "a child knows its parent")
-            precondition(nodes[child].previousSibling == previous, "siblings know each other")
+            precondition(nodes[child].previousSibling == previous, "sibling links are consistent")
             number += 1
             descendants += 1 + nodes[child].descendantCount
             previous = child

@@ -12,7 +12,7 @@ public final class IDBlocks: Sendable {
 
     /// - Parameter size: how many numbers a block holds.
     public init(_ counter: SharedCounter, size: Int64 = 1000) {
-        precondition(size > 0, "a block without numbers is no block")
+        precondition(size > 0, "a block has at least one id")
         self.counter = counter
         self.size = size
     }

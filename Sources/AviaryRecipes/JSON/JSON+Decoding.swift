@@ -116,7 +116,7 @@ private struct ElementDecoder: UnkeyedDecodingContainer {
         let path = codingPath + [ElementKey(index: currentIndex)]
         guard !isAtEnd else {
             throw DecodingError.valueNotFound(
-                JSON.self, .init(codingPath: path, debugDescription: "the array ends before"))
+                JSON.self, .init(codingPath: path, debugDescription: "the array is too short"))
         }
         return ValueDecoder(json: elements[currentIndex], codingPath: path)
     }

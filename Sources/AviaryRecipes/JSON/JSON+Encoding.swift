@@ -84,7 +84,7 @@ private struct ValueEncoder: Encoder, SingleValueEncodingContainer {
     private func number(_ value: some Encodable, _ isFinite: Bool) throws -> JSON {
         if isFinite { return .number("\(value)") }
         throw EncodingError.invalidValue(
-            value, .init(codingPath: codingPath, debugDescription: "JSON has no such number"))
+            value, .init(codingPath: codingPath, debugDescription: "not a finite number"))
     }
 }
 

@@ -66,7 +66,7 @@ struct JSONParser {
     private mutating func parseNested<Value>(
         _ parse: (inout JSONParser) throws(JSONError) -> Value
     ) throws(JSONError) -> Value {
-        guard depth < Self.deepest else { throw error("it is too deep") }
+        guard depth < Self.deepest else { throw error("the nesting is too deep") }
         depth += 1
         offset += 1
         defer { depth -= 1 }
@@ -123,7 +123,7 @@ struct JSONParser {
     private mutating func parseDigits() throws(JSONError) -> Int {
         let count = text[offset...].prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
             .count
-        guard count > 0 else { throw error("a value is missing, or a digit") }
+        guard count > 0 else { throw error("a value or a digit is missing") }
         offset += count
         return count
     }
@@ -147,11 +147,11 @@ struct JSONParser {
             default: bytes.append(byte)
             }
         }
-        throw error("the string has no end")
+        throw error("the string is not terminated")
     }
 
     private mutating func parseEscape() throws(JSONError) -> Character {
-        guard let byte = next else { throw error("the string has no end") }
+        guard let byte = next else { throw error("the string is not terminated") }
         offset += 1
         switch byte {
         case UInt8(ascii: "b"): return "\u{8}"

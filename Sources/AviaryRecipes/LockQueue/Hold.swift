@@ -96,7 +96,7 @@ extension Hold {
         // The reply that granted the lock may have been delayed until after the session expired.
         if !isValid { throw RecipeError.lockLost(loss) }
         let isCounted = enter()
-        precondition(isCounted, "a hold is over only when its work is")
+        precondition(isCounted, "a hold does not end while its body runs")
         return try await run(body, isWatched: true)
     }
 

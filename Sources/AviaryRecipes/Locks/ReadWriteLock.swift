@@ -74,7 +74,7 @@ public struct ReadWriteLock: Sendable {
             if let reading { try await readers.leave(reading) }
             throw error
         }
-        guard let reading else { preconditionFailure("who has written has a place to read") }
+        guard let reading else { preconditionFailure("a downgraded writer has a read node") }
         return try await readers.hold(reading) { hold in
             try await hold.begin { grant in try await read(grant, written) }
         }

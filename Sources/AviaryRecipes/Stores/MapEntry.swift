@@ -34,7 +34,7 @@ struct MapEntry<Key: MapText, Value: MapText>: Hashable, Sendable {
         guard texts.allSatisfy({ $0.utf8.allSatisfy { $0 != 0x2c && $0 != 0x2f } }) else {
             throw ClientError(
                 .invalidArgument, operation: "put",
-                detail: "neither key nor value may have a comma or a slash in them")
+                detail: "keys and values must not contain a comma or a slash")
         }
         return texts.map { $0 + "," }.joined()
     }

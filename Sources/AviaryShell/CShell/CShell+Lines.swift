@@ -169,7 +169,7 @@ extension CShell {
         }
         guard let path = path(rest) else { return }
         guard let mode = options.mode else {
-            say("ephemeral, container and ttl cannot be combined so")
+            say("this combination of ephemeral, container and ttl is invalid")
             return
         }
         say("Creating [\(path)] node" + (printsModes ? " (mode: \(mode.rawValue))" : ""))

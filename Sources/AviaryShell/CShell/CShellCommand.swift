@@ -8,7 +8,7 @@ package struct CShellCommand: AsyncParsableCommand {
         commandName: "cshell",
         abstract: "The shell of ZooKeeper's C client, cli_mt, line for line.",
         discussion: """
-            Reads commands from standard input and prints what comes of them on standard error, as \
+            Reads commands from standard input and prints their results on standard error, as \
             cli_mt does; only 'myid' answers on standard output. 'create' gives a node the data \
             "new"; 'get' and 'ls' leave a watch. 'help' lists the commands. For people, 'aviary \
             shell' is better.
@@ -30,7 +30,7 @@ package struct CShellCommand: AsyncParsableCommand {
 
     @Option(
         name: [.short, .customLong("cmd")],
-        help: ArgumentHelp("Run this command and end.", valueName: "command"))
+        help: ArgumentHelp("Run this command and exit.", valueName: "command"))
     var command: String?
 
     @Option(
@@ -53,7 +53,7 @@ package struct CShellCommand: AsyncParsableCommand {
 
     func validate() throws {
         if host == nil && words.isEmpty {
-            throw ValidationError("Say where a server is: aviary cshell 127.0.0.1:2181")
+            throw ValidationError("Name a server, as in: aviary cshell 127.0.0.1:2181")
         }
         if ssl != nil && tls == nil {
             throw ValidationError(

@@ -74,7 +74,7 @@ struct ImportPlan {
         let found = try await findExisting(among: entries.map(\.target))
         if !options.overwrites, let first = found.first(where: { $0 != .root }) {
             throw ShellError(
-                "\(first) exists already; nothing was imported. Take another path, or --overwrite")
+                "\(first) exists already; nothing was imported. Use another path, or --overwrite")
         }
         existing = Set(found)
         try await checkParents()

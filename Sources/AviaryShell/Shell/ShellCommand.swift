@@ -34,7 +34,7 @@ package struct ShellCommand: AsyncParsableCommand {
               aviary shell --client-dir orders/clients/admin
                   With the servers and certificate of a client that `aviary init` created.
               aviary shell help find
-                  What a command does and takes.
+                  A command's description and options.
 
             See docs/shell.md.
             """)

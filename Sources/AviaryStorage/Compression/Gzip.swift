@@ -68,7 +68,7 @@ import CZlib
     /// - Parameter isLast: these bytes end the stream.
     /// - Returns: the compressed output, which may be empty.
     func add(_ bytes: [UInt8], isLast: Bool) -> [UInt8] {
-        precondition(isReady, "zlib has the memory it asks for")
+        precondition(isReady, "zlib can allocate its state")
         var output: [UInt8] = []
         var input = bytes
         unsafe input.withUnsafeMutableBufferPointer { input in

@@ -10,7 +10,7 @@ extension Recovery {
         guard let entry, let file = SnapshotFile(entry) ?? SnapshotFile(replaced: entry) else {
             throw StorageError(
                 .failed,
-                "\(files.directory)/\(name) is not there, or not named as a snapshot is "
+                "\(files.directory)/\(name) is not there, or lacks a snapshot's name "
                     + "(snapshot. and a hexadecimal zxid)", file: name)
         }
         return try load(file, files)

@@ -144,7 +144,7 @@ package struct Restoration: Sendable {
                         .missing,
                         "the first transaction in \(files.directory), \(header.zxid), is of "
                             + "\(Timestamp(milliseconds: header.time).text), which is later than "
-                            + "\(Timestamp(milliseconds: time).text); what was before is not known")
+                            + "\(Timestamp(milliseconds: time).text); the earlier state is unknown")
                 }
                 return previous
             }

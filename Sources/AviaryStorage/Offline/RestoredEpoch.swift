@@ -39,7 +39,7 @@ extension DataTree {
     /// Advances the tree to the start of an epoch, as a new leader does before its first
     /// transaction.
     package mutating func beginEpoch(_ epoch: Int64) {
-        precondition(epoch > Int64(lastProcessedZxid.epoch), "the epoch is a later one")
+        precondition(epoch > Int64(lastProcessedZxid.epoch), "the new epoch is above the tree's")
         finishLoading(zxid: Zxid(epoch << 32))
     }
 }

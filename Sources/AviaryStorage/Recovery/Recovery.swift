@@ -91,7 +91,7 @@ package struct Recovery: Sendable {
     package mutating func recover<Files: FileSystem & ~Copyable>(
         snapshots files: inout Files, logs logFiles: inout Files
     ) throws(StorageError) -> DataTree {
-        precondition(settings.limit == nil, "what is behind a limit is not cut off")
+        precondition(settings.limit == nil, "a recovery that repairs has no zxid limit")
         try checkPlaces(files, logFiles)
         try completeReplacement(&files, &logFiles)
         var tree = try decide(files, logFiles)

@@ -135,7 +135,7 @@ package final class TLSContext: Sendable {
     func context(for role: TLSRole) -> (NIOSSLContext, CertificateVerifier) {
         material.withLock {
             guard let context = $0.contexts[role] else {
-                preconditionFailure("the role was not asked for")
+                preconditionFailure("no context was created for this role")
             }
             return (context, $0.verifier)
         }

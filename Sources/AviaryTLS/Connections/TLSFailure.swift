@@ -87,7 +87,7 @@ package struct TLSFailure: Error, Hashable, CustomStringConvertible {
         ("CERTIFICATE_EXPIRED", "says that our certificate has expired", .ownCertificate),
         ("CERTIFICATE_REVOKED", "says that our certificate is revoked", .ownCertificate),
         (
-            "CERTIFICATE_REQUIRED", "needs a certificate, and we have none to show", .ownCertificate
+            "CERTIFICATE_REQUIRED", "requires a certificate, and we have none", .ownCertificate
         ),
         // OpenSSL clients send this alert in plaintext where an encrypted record is expected.
         ("BAD_PACKET_LENGTH", "refuses our certificate", .ownCertificate),

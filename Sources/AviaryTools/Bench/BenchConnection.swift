@@ -58,7 +58,7 @@ final class BenchConnection: Sendable {
                 multi.setData(nodes.prepared[random.below(nodes.prepared.count)], nodes.data)
             }
             return .multi(zk.submit(.multi(multi)))
-        case .watch, .connect: preconditionFailure("it is not made of single requests")
+        case .watch, .connect: preconditionFailure("this workload has no single request")
         }
     }
 

@@ -81,7 +81,7 @@ struct BenchRun: Sendable {
             return try await BenchNodes(plan, zk)
         } catch {
             throw BenchFailure(
-                message: "cannot make a node to work below: \(error.message); a chroot after the "
+                message: "cannot create the benchmark's node: \(error.message); a chroot after the "
                     + "servers, as in host:2181/path, names a place where that is allowed")
         }
     }

@@ -33,7 +33,7 @@ struct CheckCertificatesCommand: AsyncParsableCommand {
               aviary certificates check orders --json | jq .ok
                   For scripts.
 
-            Exit status: 0 nothing is wrong; 1 something is; 2 wrong use, or a file cannot be read.
+            Exit status: 0 nothing is wrong; 1 something is; 2 wrong usage, or a file cannot be read.
             """)
 
     @Argument(

@@ -12,7 +12,7 @@ struct ClientTexts {
         """
         # For clients in Java: new ZKClientConfig("client.properties"), or
         #   zkCli.sh -client-configuration client.properties -server \(servers)
-        # Start them in this directory, or write the files' whole paths.
+        # Start them in this directory, or write the files' absolute paths.
         zookeeper.client.secure=true
         zookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty
         zookeeper.ssl.keyStore.location=\(client).pem
@@ -27,7 +27,7 @@ struct ClientTexts {
         # \(client), a client of \(ensemble)
 
         `\(client).pem` is the certificate with its private key: anyone who has this file can act as `\(client)`. `ca.pem`
-        has the CA of the servers. Keep both where the client runs, and name them with their whole paths.
+        has the CA of the servers. Keep both where the client runs, and name them with their absolute paths.
 
         Servers: `\(servers)`
 

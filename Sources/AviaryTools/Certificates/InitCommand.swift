@@ -33,13 +33,13 @@ package struct InitCommand: AsyncParsableCommand {
                   One more server and client, later.
               aviary init orders --for /etc/zookeeper/conf/zoo.cfg --clients app
                   Certificates for an existing ensemble, Apache's too, and the steps to TLS \
-            without a stop.
+            without downtime.
 
             The directory's name is part of every identity, as in CN=app,O=orders. Certificates are \
             valid for 825 days: see aviary certificates. With --closed-root each client owns the node with \
             its name, such as /app, and only admin can create other top-level nodes.
 
-            Exit status: 0 it is done; 2 wrong use, or something could not be written.
+            Exit status: 0 it is done; 2 wrong usage, or something could not be written.
             """)
 
     @Argument(

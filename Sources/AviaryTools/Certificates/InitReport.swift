@@ -166,7 +166,7 @@ struct InitReport {
         printCopies("Copy to each server its files", output)
         let steps = servers.count > 1 ? "three" : "two"
         output.line(output.bold("Add the lines of \(root)/RESTARTS.md to each zoo.cfg"))
-        output.line("  in \(steps) steps, with a restart of one server after the other in each")
+        output.line("  in \(steps) steps, with a rolling restart in each")
     }
 
     private func printCopies(_ title: String, _ output: Output) {

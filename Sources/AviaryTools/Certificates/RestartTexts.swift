@@ -10,12 +10,12 @@ struct RestartTexts {
 
     var manual: String {
         """
-        # \(ensemble): from plain to TLS without a stop
+        # \(ensemble): from plaintext to TLS without downtime
 
         \(files)
 
         Each step adds lines to the `zoo.cfg` of every server. Restart one server after the other, the leader last, and
-        go on when `aviary status` says that it serves. Go to the next step when all servers have made the one before.
+        go on when `aviary status` says that it serves. Go to the next step when all servers have completed the previous one.
 
         ## Step 1: every server can speak TLS
 
@@ -25,7 +25,7 @@ struct RestartTexts {
 
         Now clients can move to port \(securePort), each with its folder in `clients/`.
 
-        \(isMember ? second : "")## Step \(isMember ? 3 : 2): nobody speaks plain
+        \(isMember ? second : "")## Step \(isMember ? 3 : 2): turn plaintext off
 
         When no client uses the old port any more (`ss -tn sport = :2181` lists them on each server):
 
@@ -64,7 +64,7 @@ struct RestartTexts {
 
     private var second: String {
         """
-        ## Step 2: members call each other with TLS
+        ## Step 2: members connect to each other with TLS
 
         ```properties
         sslQuorum=true

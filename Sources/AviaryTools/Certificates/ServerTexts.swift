@@ -113,7 +113,7 @@ struct ServerTexts {
     private var members: String {
         """
 
-        # Members call each other with TLS and certificates that members-ca.pem has issued.
+        # Members connect to each other with TLS and certificates that members-ca.pem has issued.
         initLimit=10
         syncLimit=5
         \(all.map(\.line).joined(separator: "\n"))
@@ -122,7 +122,7 @@ struct ServerTexts {
         ssl.quorum.trustStore.location=\(place)members-ca.pem
         ssl.quorum.crlFile=\(place)members-crl.pem
 
-        # A new ensemble starts only when all voters run, so that members with new disks never found a second one.
+        # A new ensemble starts only when all voters run, so that members with new disks never bootstrap a second one.
         foundWithAllVoters=true
 
         # The administrator can change the members with aviary ensemble.

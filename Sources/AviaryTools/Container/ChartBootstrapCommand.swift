@@ -7,7 +7,7 @@ import Zab
 
 struct ChartBootstrapCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "bootstrap", abstract: "Found the ensemble on pod 0, if no pod has data.",
+        commandName: "bootstrap", abstract: "Bootstrap the ensemble on pod 0, if no pod has data.",
         discussion: """
             The init container of every pod. It returns at once on other pods and on a volume with \
             data. Otherwise it waits until another pod reports data, which pod 0 will then copy, or \
@@ -23,7 +23,7 @@ struct ChartBootstrapCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Found the ensemble from this backup, in a Job that has pod 0's volume.",
+            "Bootstrap the ensemble from this backup, in a Job that has pod 0's volume.",
             valueName: "backup"))
     var restore: String?
 

@@ -49,7 +49,7 @@ package struct LogCommand: ParsableCommand {
         transform: PathArgument.init)
     var path: PathArgument?
 
-    @Option(help: ArgumentHelp("Only of this session, as in 0x1000027d5630000.", valueName: "id"))
+    @Option(help: ArgumentHelp("Only this session, as in 0x1000027d5630000.", valueName: "id"))
     var session: IDArgument?
 
     @Option(help: ArgumentHelp("The first zxid, as in 0x100000024.", valueName: "zxid"))
@@ -80,13 +80,13 @@ package struct LogCommand: ParsableCommand {
 
     func validate() throws {
         if follow && files.count != 1 {
-            throw ValidationError("--follow goes with one directory or file.")
+            throw ValidationError("--follow takes one directory or file.")
         }
         let hasFilter =
             path != nil || session != nil || fromZxid != nil || toZxid != nil || since != nil
             || until != nil
         if verify && (follow || data || hasFilter) {
-            throw ValidationError("--verify goes with --json only: it looks at whole files.")
+            throw ValidationError("--verify checks whole files, and allows only --json.")
         }
     }
 
@@ -154,7 +154,7 @@ package struct LogCommand: ParsableCommand {
         for name in group.names ?? [] where !LogFile.isLog(name) {
             throw StorageError(
                 .failed,
-                "\(files.directory)/\(name) is not named as a log is (log. and a hexadecimal zxid)")
+                "\(files.directory)/\(name) lacks a log's name (log. and a hexadecimal zxid)")
         }
         if group.names == nil && known.isEmpty && !follow {
             throw StorageError(.failed, "there is no log in \(files.directory)")

@@ -14,7 +14,7 @@ struct RecoverQuorumCommand: AsyncParsableCommand {
             could elect a second leader. Writes that only they had are lost. Sessions continue.
 
             Stop all surviving members, and run the command on one of them, the one with the highest \
-            last zxid in `aviary data verify`. Pass over a member that was restored on its own: its zxid \
+            last zxid in `aviary data verify`. Do not choose a member that was restored on its own: its zxid \
             is higher, and its data older. --lost must list every other member. The command \
             refuses if one of them accepts a connection. It stores the new membership with the data, \
             raises the epoch, and sets reconfigEnabled=true and standaloneEnabled=false in zoo.cfg.

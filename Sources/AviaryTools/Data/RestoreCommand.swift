@@ -60,12 +60,12 @@ package struct RestoreCommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Only this path, what is below it, and what leads to it.",
+            "Only this path, its descendants and its ancestors.",
             valueName: "path"), transform: PathArgument.init)
     var subtree: PathArgument?
 
     @Option(
-        name: .customLong("as"), help: ArgumentHelp("Put it here instead.", valueName: "path"),
+        name: .customLong("as"), help: ArgumentHelp("Move the subtree here.", valueName: "path"),
         transform: PathArgument.init)
     var newPath: PathArgument?
 
@@ -98,7 +98,7 @@ package struct RestoreCommand: ParsableCommand {
             throw ValidationError("Only one of --epoch and --keep-zxid.")
         }
         if newPath != nil && subtree == nil {
-            throw ValidationError("--as says where a --subtree goes.")
+            throw ValidationError("--as needs --subtree.")
         }
         do throws(StorageError) { _ = try settings() } catch {
             throw ValidationError(error.message)

@@ -75,11 +75,11 @@ package struct SnapshotCommand: ParsableCommand {
         if [verify, diff != nil, largest != nil].filter({ $0 }).count > 1 {
             throw ValidationError("Only one of --verify, --diff and --largest.")
         }
-        if let largest, largest < 1 { throw ValidationError("--largest needs a count from 1 on.") }
+        if let largest, largest < 1 { throw ValidationError("--largest must be at least 1.") }
         if verify && (path != nil || replay || data) {
-            throw ValidationError("--verify looks at whole snapshots, and at nothing else.")
+            throw ValidationError("--verify cannot be combined with --path, --replay or --data.")
         }
-        if logDir != nil && !replay { throw ValidationError("--log-dir goes with --replay.") }
+        if logDir != nil && !replay { throw ValidationError("--log-dir needs --replay.") }
     }
 
     func run() throws {

@@ -126,7 +126,7 @@ struct EnsemblePlan: Sendable {
         } else if !areOthersQuorum {
             reason =
                 absent.isEmpty
-                ? "the other voters are no quorum without the leader; leave out its number"
+                ? "the other voters are not a quorum without the leader; leave out its number"
                 : absent.map(remedy).joined(separator: "; ")
         } else if view[successor].server == nil {
             reason = "its lag is unknown; add its client address to --server"

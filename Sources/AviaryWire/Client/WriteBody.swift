@@ -44,7 +44,7 @@ package struct MultiBody: ~Escapable {
     /// The next operation of a multi that `WriteBody` has already validated and counted.
     package mutating func nextOfRead() -> OpCode {
         guard let code = try? next() else {
-            preconditionFailure("an operation that was read over is there")
+            preconditionFailure("a validated operation can be read again")
         }
         return code
     }

@@ -67,7 +67,7 @@ let frameLengthByteCount = 4
     @inlinable @inline(__always)
     package mutating func write<Value: FixedWidthInteger>(_ value: Value) {
         let end = count + MemoryLayout<Value>.size
-        unsafe precondition(end <= bytes.count, "the record is no longer than it was said to be")
+        unsafe precondition(end <= bytes.count, "the record does not exceed its declared size")
         unsafe bytes.storeBytes(of: value.bigEndian, toByteOffset: count, as: Value.self)
         count = end
     }
@@ -93,7 +93,7 @@ let frameLengthByteCount = 4
     /// Writes raw bytes, without a length prefix.
     @inlinable @inline(__always) package mutating func writeBytes(_ source: RawSpan) {
         let end = count + source.byteCount
-        unsafe precondition(end <= bytes.count, "the record is no longer than it was said to be")
+        unsafe precondition(end <= bytes.count, "the record does not exceed its declared size")
         let place = unsafe bytes.baseAddress?.advanced(by: count)
         unsafe source.withUnsafeBytes { source in
             guard let start = source.baseAddress else { return }
@@ -124,7 +124,7 @@ extension ByteBuffer {
                 start: all.baseAddress?.advanced(by: start), count: byteCount)
             var fields = unsafe JuteFields(place)
             write(&fields)
-            precondition(fields.isFull, "the record is as long as it was said to be")
+            precondition(fields.isFull, "the record has its declared size")
         }
         moveWriterIndex(to: start + byteCount)
     }

@@ -35,7 +35,7 @@ package struct Lineage: Hashable, Sendable {
 
     /// - Precondition: the epoch is later than all existing ones.
     package mutating func append(_ epoch: Epoch) {
-        precondition(epoch.number > (epochs.last?.number ?? -1), "epochs come in their order")
+        precondition(epoch.number > (epochs.last?.number ?? -1), "epochs are in ascending order")
         epochs.append(epoch)
         if epochs.count > Self.maximumCount { epochs.remove(at: 1) }
     }

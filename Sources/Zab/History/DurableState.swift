@@ -203,7 +203,7 @@ struct DurableState: Sendable {
         _ epoch: Int64, with end: Zxid, into effects: inout [QuorumPeer.Effect]
     ) {
         precondition(epoch <= acceptedEpoch, "only an accepted epoch is entered")
-        precondition(persisted >= end, "the history is safe before its epoch is named")
+        precondition(persisted >= end, "the history is durable before its epoch")
         save(Epochs(accepted: acceptedEpoch, current: epoch, isEntry: true), into: &effects)
         // Rule 1.
         if hasMarker { effects.append(.finishRecovery) }
@@ -296,7 +296,7 @@ struct DurableState: Sendable {
     }
 
     mutating func truncate(after zxid: Zxid, into effects: inout [QuorumPeer.Effect]) {
-        precondition(!isReplacing, "a log is replaced once at a time")
+        precondition(!isReplacing, "only one log replacement runs at a time")
         precondition(zxid >= floor, "what a snapshot holds is not truncated")
         isReplacing = true
         effects.append(.truncate(after: zxid))
@@ -316,13 +316,13 @@ struct DurableState: Sendable {
     }
 
     mutating func install(_ snapshot: Zxid, into effects: inout [QuorumPeer.Effect]) {
-        precondition(!isReplacing, "a log is replaced once at a time")
+        precondition(!isReplacing, "only one log replacement runs at a time")
         (isReplacing, isUnloaded) = (true, false)
         effects.append(.installSnapshot(snapshot))
     }
 
     mutating func commit(upTo zxid: Zxid, into effects: inout [QuorumPeer.Effect]) {
-        precondition(zxid <= applicable || zxid.beginsEpoch, "only what is safe is applied")
+        precondition(zxid <= applicable || zxid.beginsEpoch, "only durable entries are applied")
         applied = max(applied, zxid)
         committed = max(committed, zxid)
         // Entries trimmed from memory must be readable from the log.
@@ -342,7 +342,7 @@ struct DurableState: Sendable {
     func checkInvariants() {
         precondition(
             persisted <= appended && applied <= appended || applied.beginsEpoch,
-            "the log comes first")
+            "nothing is persisted or applied before it is appended")
         precondition(currentEpoch <= acceptedEpoch, "an epoch is accepted before it is entered")
         precondition(
             servedEpoch ?? 0 <= acceptedEpoch, "a member serves in an epoch that it accepted")

@@ -14,7 +14,7 @@ extension Leader {
             precondition(
                 index == 0 || messages[index - 1].isAcknowledgement
                     || !messages[index].isAcknowledgement,
-                "what is asked for comes after what is acknowledged")
+                "acknowledgements come first in a batch")
             receive(messages[index], from: link, at: now, &durable, into: &effects)
         }
         if let index = index(of: link) { noteAlive(index, at: now) }
@@ -51,7 +51,7 @@ extension Leader {
         case (.connected, .followerInfo(let info, let accepted)),
             (.connected, .observerInfo(let info, let accepted)):
             guard let info, (info.protocolVersion ?? 1) >= LearnerInfo.currentProtocol else {
-                let reason = "an introduction in the form of ZooKeeper 3.3"
+                let reason = "a handshake in ZooKeeper 3.3's format"
                 return disconnect(index, .unexpected(reason), into: &effects)
             }
             if case .observerInfo = message { handlers[index].isObserver = true }

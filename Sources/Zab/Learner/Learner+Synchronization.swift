@@ -153,7 +153,7 @@ extension Learner {
         case .savingCurrent:
             acknowledgeHistory(at: now, into: &effects)
             renewSilenceDeadline(at: now)
-        default: preconditionFailure("epochs are saved where they are waited for")
+        default: preconditionFailure("epochs are saved only in a stage that awaits them")
         }
     }
 

@@ -109,7 +109,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
         into effects: inout [QuorumPeer.Effect]
     ) {
         guard let info else {
-            let reason = "an introduction in the form of ZooKeeper 3.3"
+            let reason = "a handshake in ZooKeeper 3.3's format"
             return disconnect(index, .unexpected(reason), into: &effects)
         }
         handlers[index].server = info.server

@@ -77,7 +77,7 @@ extension EnsembleConfiguration {
 
     private static func parseError(_ line: Substring) -> MemberLine.ParseError {
         MemberLine.ParseError(
-            reason: "\"\(line.onOneLine)\" is no line of a configuration; write server.N=…, "
+            reason: "\"\(line.onOneLine)\" is not a valid configuration line; write server.N=…, "
                 + "group.N=… or weight.N=…")
     }
 
@@ -87,7 +87,7 @@ extension EnsembleConfiguration {
         if voters.isEmpty { throw MemberLine.ParseError(reason: "has no voter") }
         if groups.isEmpty { return }
         guard groups.flatMap(\.servers).sorted() == voters else {
-            throw MemberLine.ParseError(reason: "has not every voter in one group")
+            throw MemberLine.ParseError(reason: "does not put every voter in exactly one group")
         }
     }
 }

@@ -40,7 +40,7 @@ package enum MemberLine {
             addresses.append(address)
             guard let role else { continue }
             guard isObserver == nil || isObserver == role else {
-                throw ParseError(reason: "has two roles; write one, behind the last address")
+                throw ParseError(reason: "has two roles; write one, after the last address")
             }
             isObserver = role
         }
@@ -109,7 +109,7 @@ package enum MemberLine {
         let (host, rest) = try Self.host(of: String(text))
         guard rest.count == 1 else {
             throw ParseError(
-                reason: "has a \(kind) address that is not one; write \(example) or "
+                reason: "has a \(kind) address that is invalid; write \(example) or "
                     + "\(start)127.0.0.1:\(port), an IPv6 address in brackets")
         }
         return Client(
@@ -139,7 +139,7 @@ package enum MemberLine {
         let rest = text[bracketed.endIndex...].dropFirst()
         guard rest.first == ":" else {
             throw ParseError(
-                reason: "has no port behind its brackets; write [\(bracketed)]:2888:3888")
+                reason: "has no port after its brackets; write [\(bracketed)]:2888:3888")
         }
         return (
             String(bracketed),

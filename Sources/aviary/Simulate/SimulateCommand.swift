@@ -13,7 +13,7 @@ struct SimulateCommand: ParsableCommand {
             without real time, files or sockets. The servers are the real ones, and exchange real \
             bytes. Everything else follows from the seed: their number, all settings, every delay, \
             and every fault, such as crashes with half-written files, failing disks, broken links, \
-            drifting clocks and processes that stand still. Then the faults end, and the ensemble \
+            drifting clocks and paused processes. Then the faults end, and the ensemble \
             must serve again.
 
             After each step it checks that committed transactions stay committed, on a majority of \
@@ -79,7 +79,7 @@ struct SimulateCommand: ParsableCommand {
 
     func validate() throws {
         if let count, count == 0 { throw ValidationError("--count is at least 1.") }
-        if trace && json { throw ValidationError("--trace is for people; leave out --json.") }
+        if trace && json { throw ValidationError("--trace cannot be combined with --json.") }
     }
 
     func run() throws {

@@ -402,4 +402,4 @@ class FaultsOfOneApache(FaultsOfOne, unittest.TestCase):
         ensemble.start_some(2)
         ensemble.wait_until_in_step()
         self.assert_finds(ensemble.hosts, 'zxids',
-                          r'In about \d+ (hours|days) the numbers of transactions run out, .*')
+                          r'In about \d+ (hours|days) the epoch.s zxids run out, .*')

@@ -5,7 +5,7 @@ extension Command {
     static let aclCommands = [getAcl, setAcl, addauth, whoami]
 
     private static let getAcl = Command(
-        "getAcl", "[-s] path", "Prints who may do what with a node.",
+        "getAcl", "[-s] path", "Prints a node's ACL.",
         options: [CommandOption("s", "print the node's stat, too")], minimumArguments: 1
     ) { shell, invocation async throws(ShellError) in
         let path = try invocation.path(0)
@@ -19,7 +19,7 @@ extension Command {
         options: [
             CommandOption("s", "print the node's stat afterwards"),
             CommandOption("v", "version", "only if the ACL has this version"),
-            CommandOption("R", "of all nodes below, too"),
+            CommandOption("R", "also for all descendants"),
         ], minimumArguments: 2, usedArguments: 2
     ) { shell, invocation async throws(ShellError) in
         let path = try invocation.path(0)

@@ -59,7 +59,7 @@ extension Command {
     }
 
     private static let delquota = Command(
-        "delquota", "[-n|-b|-N|-B] path", "Lifts a node's quota, or one limit of it.",
+        "delquota", "[-n|-b|-N|-B] path", "Removes a node's quota, or one of its limits.",
         options: options(nil), minimumArguments: 1
     ) { shell, invocation async throws(ShellError) in
         let nodes = QuotaNodes(shell, invocation[0])

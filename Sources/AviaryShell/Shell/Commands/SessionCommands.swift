@@ -36,7 +36,7 @@ extension Command {
     ) { shell, invocation async throws(ShellError) in
         let text = invocation[0].lowercased()
         let number = text.hasPrefix("0x") ? Int(text.dropFirst(2), radix: 16) : Int(text)
-        guard let number else { throw ShellError("redo needs a number of the history") }
+        guard let number else { throw ShellError("redo needs a command's number from the history") }
         try await shell.redo(number)
     }
 
@@ -53,7 +53,7 @@ extension Command {
     }
 
     private static let help = Command(
-        "help", "[command]", "Lists the commands, or says what one does and takes.",
+        "help", "[command]", "Lists the commands, or describes one and its options.",
         needsConnection: false
     ) { shell, invocation async throws(ShellError) in
         if let name = invocation.argument(0) {
@@ -75,7 +75,7 @@ extension Shell {
             console.line("\(console.bold(command.name))\(gap)  \(command.help)")
         }
         console.line("")
-        console.line("Every command takes --json and --table; 'help COMMAND' says the rest.")
+        console.line("Every command takes --json and --table; 'help COMMAND' has the details.")
     }
 
     fileprivate func describe(_ command: Command) {

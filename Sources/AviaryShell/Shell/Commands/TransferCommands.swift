@@ -26,7 +26,7 @@ extension Command {
 
     private static let importTree = Command(
         "import", "[--overwrite] [--skip-counters] [--dry-run] path file",
-        "Makes the nodes of an export below path, which stands for the node that was exported.",
+        "Recreates an exported subtree, with its top node at path.",
         options: [
             CommandOption("overwrite", "replace data and ACL of nodes that exist"),
             CommandOption("skip-counters", "do not advance the counters of sequential nodes"),

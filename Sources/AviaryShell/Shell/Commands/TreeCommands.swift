@@ -15,7 +15,7 @@ extension Command {
         ], minimumArguments: 1
     ) { shell, invocation async throws(ShellError) in
         let batch: Int? = try invocation.number("b", orSay: "-b argument must be an int value")
-        if let batch, batch < 1 { throw ShellError("-b needs a size from 1 on") }
+        if let batch, batch < 1 { throw ShellError("-b needs a size of at least 1") }
         let top = try invocation.path(0)
         let paths = try await TreeWalk.paths(shell, top)
         let count = Words.count(paths.count, "node")
@@ -42,7 +42,7 @@ extension Command {
     }
 
     private static let tree = Command(
-        "tree", "[--depth count] [-s] [path]", "Draws a node and those below it.",
+        "tree", "[--depth count] [-s] [path]", "Prints a node and its descendants as a tree.",
         options: [
             CommandOption("depth", "count", "this many levels below the node"),
             CommandOption("s", "with bytes and versions"),
@@ -71,11 +71,11 @@ extension Command {
         "find", "[--name pattern] [--data text] [--ephemeral] [--larger bytes] [path]",
         "Prints the paths of the nodes below a node that match all options.",
         options: [
-            CommandOption("name", "pattern", "the last name matches; * is any text, ? any letter"),
+            CommandOption("name", "pattern", "the name matches; * is any text, ? any character"),
             CommandOption("data", "text", "the data holds this text"),
             CommandOption("ephemeral", "a session owns it"),
             CommandOption("owner", "session", "this session owns it, as 0x10000115791007f"),
-            CommandOption("larger", "bytes", "there is more data than that"),
+            CommandOption("larger", "bytes", "the data has more than this many bytes"),
             CommandOption("empty", "there are no children"),
         ]
     ) { shell, invocation async throws(ShellError) in

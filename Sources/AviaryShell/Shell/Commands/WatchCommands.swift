@@ -72,7 +72,7 @@ extension Command {
         "watch", "[-r] [--count number] [--local-time] path",
         "Prints each change of a node as it comes, until Ctrl-C.",
         options: [
-            CommandOption("r", "of all nodes below, too"),
+            CommandOption("r", "also for all descendants"),
             CommandOption("count", "number", "exit after this many events"),
             CommandOption("local-time", "local date and time in two columns, as in version 0.1"),
         ], minimumArguments: 1
