@@ -105,7 +105,7 @@ struct ConnectingTests {
         #expect(bench.session.deadline != nil)
     }
 
-    @Test func `connecting is hopeless after three rounds of refusals or unknown names`() throws {
+    @Test func `the client gives up after three rounds of refusals or unknown names`() throws {
         for (failures, isHopeless) in [
             ([ConnectionFailure.refused, .unknownName], true), ([.refused, .silent], false),
             ([.refused, .closed], false),

@@ -48,7 +48,7 @@ struct BacklogTests {
         #expect(client.replies().map(\.error) == [0, 0] && !client.isClosed)
     }
 
-    @Test func `reads between two writes are all answered, and share a value that has grown`() {
+    @Test func `reads between two writes are all answered, and share one copy of a large value`() {
         let client = harness.client()
         _ = client.create("/a")
         harness.persistsAtOnce = false
@@ -109,8 +109,7 @@ struct BacklogTests {
 
     /// Copies of the events would take ten times the budget.
     @Test
-    func `watchers share the events of one transaction, which count until the last has read them`()
-    {
+    func `watchers share one copy of a transaction's events until all have read it`() {
         let owner = harness.client()
         let name = String(repeating: "n", count: 200)
         for _ in 0..<500 { _ = owner.create("/\(name)", flags: 3) }
@@ -124,7 +123,7 @@ struct BacklogTests {
         #expect(harness.core.bufferedBytes == 0)
     }
 
-    @Test func `large reads between the writes of many clients wait for room`() {
+    @Test func `large reads behind many clients' writes wait for buffer space`() {
         let clients = (0..<30).map { _ in harness.client() }
         _ = clients[0].create("/a", String(repeating: "x", count: 40_000))
         harness.persistsAtOnce = false
@@ -176,7 +175,7 @@ struct BacklogTests {
         #expect(large.isListed && large.replies().map(\.text) == [largeValue])
     }
 
-    @Test func `a client leaves half of the read-ahead budget, and a closed one frees its share`() {
+    @Test func `a client takes at most half the free read-ahead budget, and frees it on close`() {
         let (greedy, other) = (harness.client(), harness.client())
         for (client, count) in [(greedy, 100_000), (other, 50_000)] {
             client.report(unsent: 1)

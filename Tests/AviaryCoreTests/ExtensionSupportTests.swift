@@ -13,7 +13,7 @@ struct ExtensionSupportTests {
 
     private func ids(_ numbers: Int64...) -> [ServerID] { numbers.map { ServerID($0) } }
 
-    @Test func `a leader announces once every member has reported, and despite absences`() {
+    @Test func `a leader announces the extensions once every member has reported support`() {
         let harness = CoreHarness.leader()
         harness.fromLearner(.extensions(of: ServerID(1), supporters: ids(1)))
         #expect(harness.saidToLearners() == [.extensions(supporters: ids(1, 3))])
@@ -26,7 +26,7 @@ struct ExtensionSupportTests {
         #expect(harness.client().featureFlags() == [0xfe, 0x60])
     }
 
-    @Test func `a member that returns without support outweighs what others remember`() {
+    @Test func `a member that rejoins without support turns the extensions off`() {
         let harness = CoreHarness.leader()
         harness.fromLearner(.extensions(of: ServerID(1), supporters: ids(1, 2, 3)))
         let promised = harness.keeperClient()
@@ -39,7 +39,7 @@ struct ExtensionSupportTests {
         #expect(promised.refusal(of: .ensure("/a")) == nil)
     }
 
-    @Test func `a follower announces only what its leader has confirmed`() {
+    @Test func `a follower announces the extensions only after its leader confirms them`() {
         let harness = CoreHarness.follower()
         #expect(harness.core.announcesExtensions == false)
         harness.fromLeader(.extensions(supporters: ids(1, 3)))
@@ -48,7 +48,7 @@ struct ExtensionSupportTests {
         #expect(harness.core.announcesExtensions == true)
     }
 
-    @Test func `a leader with a list ignores what a returning learner remembers of others`() {
+    @Test func `a leader with a supporter list ignores a returning learner's list of others`() {
         let members = ids(1, 2, 3)
         for (stored, expected) in [(ids(1, 2), ids(1, 2)), ([], members)] {
             var support = ExtensionSupport(ServerID(2), stored: stored)
@@ -58,21 +58,21 @@ struct ExtensionSupportTests {
         }
     }
 
-    @Test func `the list is stored only when it changes`() {
+    @Test func `the supporter list is stored only when it changes`() {
         let harness = CoreHarness.leader()
         for _ in 0..<2 { harness.fromLearner(.extensions(of: ServerID(1), supporters: ids(1))) }
         #expect(harness.notices.count { $0 == .supportersChanged } == 1)
         #expect(harness.core.storedSupporters == ids(1, 3))
     }
 
-    @Test func `a follower names its leader until that answers, and then the missing member`() {
+    @Test func `a follower blames its leader until it answers, and then the missing member`() {
         let harness = CoreHarness.follower()
         #expect(harness.core.extensionBlockers == ids(3))
         harness.fromLeader(.extensions(supporters: ids(1, 3)))
         #expect(harness.core.extensionBlockers == ids(2))
     }
 
-    @Test func `a leader with the key off stays silent`() {
+    @Test func `a leader with keeperExtensions=false announces no extensions`() {
         let harness = CoreHarness.leader { $0.keeperExtensions = false }
         harness.fromLearner(.extensions(of: ServerID(1), supporters: ids(1, 2, 3)))
         #expect(harness.saidToLearners().isEmpty && harness.core.announcesExtensions == false)

@@ -21,7 +21,7 @@ struct HeldConnectionTests {
         try #require(client.connectResponse() != nil)
     }
 
-    @Test func `a ping is answered only once the old link is settled`() {
+    @Test func `a held client's ping is answered only after the new leader answers a sync`() {
         follower.loseLeader()
         client.ping()
         follower.join()
@@ -43,7 +43,7 @@ struct HeldConnectionTests {
         #expect(replies.map(\.xid) == xids && replies.map(\.error) == [-110, 0, -101])
     }
 
-    @Test func `a refusal that was never logged keeps its place`() {
+    @Test func `a locally refused request is answered in order among resubmitted writes`() {
         // A sync without a path is malformed.
         let xids = [write(), client.send(.sync), write()]
         follower.loseLeader()
@@ -79,13 +79,13 @@ struct HeldConnectionTests {
         #expect(client.replies().isEmpty && client.isClosed)
     }
 
-    @Test func `a leader that does not log moves ends the hold`() {
+    @Test func `held connections close if the new leader does not log session moves`() {
         follower.loseLeader()
         follower.join(logsMoves: false)
         #expect(client.replies().isEmpty && client.isClosed)
     }
 
-    @Test func `the hold ends a quarter of the timeout after the last echo`() {
+    @Test func `a held connection closes a quarter of its timeout after the last echo`() {
         follower.harness.advance(milliseconds: 1000)
         follower.loseLeader()
         follower.harness.advance(milliseconds: 1499)

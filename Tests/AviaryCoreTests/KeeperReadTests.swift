@@ -30,7 +30,7 @@ struct KeeperReadTests {
         #expect(harness.appended.map(\.header.type) == [.createSession])
     }
 
-    @Test func `a real node wins over the flags`() {
+    @Test func `a real node at the flags' path is returned instead of the flags`() {
         let harness = CoreHarness()
         harness.client().make("/keeper", "/keeper/feature_flags")
         #expect(harness.client().get("/keeper/feature_flags")?.text == "/keeper/feature_flags")
@@ -53,7 +53,7 @@ struct KeeperReadTests {
     }
 
     @Test(arguments: [true, false])
-    func `without the flags, Keeper's requests are as unknown as in ZooKeeper`(isOn: Bool) {
+    func `Keeper's requests are unimplemented until the client has read the flags`(isOn: Bool) {
         let harness = CoreHarness { $0.keeperExtensions = isOn }
         for request in [Part.list("/", 0, 0), Part(.tryRemove, "/a")] {
             let client = harness.client()

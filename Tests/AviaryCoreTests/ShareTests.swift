@@ -116,8 +116,7 @@ struct ShareTests {
     }
 
     @Test(arguments: [1, 5000])
-    func `the connection that always gets its turn first does not take the whole window`(bytes: Int)
-    {
+    func `connections share the write window, even if one is always scheduled first`(bytes: Int) {
         let harness = CoreHarness {
             ($0.globalOutstandingLimit, $0.writeWindowBytes) = (90, 50_000)
         }
@@ -144,7 +143,7 @@ struct ShareTests {
     }
 
     @Test(arguments: 0..<8 as Range<UInt64>)
-    func `frames leave the input queue whole, however they are cut`(seed: UInt64) {
+    func `the input queue returns whole frames, however their bytes are split`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         let frames = (0..<40).map {
             ByteBuffer(repeating: UInt8($0), count: random.below($0 % 3 == 0 ? 200_000 : 50))

@@ -24,7 +24,7 @@ struct SlicedWorkTests {
         #expect(harness.core.sessionCount == 0 && harness.core.tree.ephemeralCount == 0)
     }
 
-    @Test func `a session that is renewed while it waits to expire lives on`() {
+    @Test func `a session that is renewed while queued for expiry does not expire`() {
         let harness = CoreHarness()
         let (large, late) = (harness.client(), harness.client())
         for _ in 0..<SessionLifecycle.expirySliceWork { _ = large.create("/e", flags: 3) }

@@ -144,7 +144,7 @@ struct TenantTests {
     }
 
     @Test(arguments: [byAddress, byPath])
-    func `watches are limited, and count until they fire or their connection goes`(
+    func `a tenant's watches count against its limit until they fire or disconnect`(
         scope: Tenant.Scope
     ) {
         let harness = server(scope) { $0.watches = 2 }

@@ -64,7 +64,7 @@ struct TreeLimitTests {
     }
 
     @Test
-    func `measured memory stops growth, and deletes allow it while the process does not grow`() {
+    func `high measured memory refuses growth, but freed space can be reused`() {
         let harness = CoreHarness()
         let client = harness.client()
         func create(_ number: Int, using bytes: Int) -> Int32? {
@@ -80,7 +80,7 @@ struct TreeLimitTests {
         #expect(create(10, using: 600_000) == 0)
     }
 
-    @Test func `a voter's measured limit ends with its link, and its share does not`() {
+    @Test func `a disconnect drops a voter's measured tree limit, but keeps its configured one`() {
         var limits = LearnerTreeLimits()
         for bytes in [5000, 2000] { limits.note(bytes, of: ServerID(1), over: LinkID(1)) }
         #expect(limits.lowest(of: [ServerID(1)], own: nil)?.bytes == 2000)
@@ -111,7 +111,7 @@ struct TreeLimitTests {
         #expect(client.create("/lock", flags: 1)?.error == 0)
     }
 
-    @Test func `deleting everything returns the size to where it began`() {
+    @Test func `deleting all created nodes restores the tree's initial memory size`() {
         let harness = CoreHarness()
         let client = harness.client()
         let before = harness.core.tree.memoryBytes
@@ -131,7 +131,7 @@ struct TreeLimitTests {
         #expect(harness.client().create("/a", value)?.error == 0)
     }
 
-    @Test func `a leader keeps to the lowest limit of its voters`() {
+    @Test func `a leader enforces the lowest tree limit among its voters`() {
         let harness = CoreHarness.leader()
         let client = harness.client()
         #expect(harness.core.treeLimit == nil)

@@ -26,7 +26,8 @@ struct AccessTests {
         for name in try await zk.getChildren(path) { try await expectPrivate(path / name, zk) }
     }
 
-    @Test func `the default ACL covers every node and parent that recipes create`() async throws {
+    @Test func `the default ACL applies to every node and parent that recipes create`() async throws
+    {
         try await withOwner(defaultACL: ACL.creatorOnly) { zk, _ in
             try await ConfigurationNode(zk, at: "/app/a/value").store("secret")
             try await ReadyConfiguration(zk, at: "/app/b/all").publish(["a": [1]])

@@ -45,7 +45,7 @@ struct CostTests {
         return cost
     }
 
-    @Test func `a member writes twice and hears of its own end`() async throws {
+    @Test func `joining and leaving a group costs two writes and at most one event`() async throws {
         let cost = try await Self.cost { zk in
             try await MemberGroup(zk, at: "/a").withMembership("me") { _ in try await zk.sync() }
         }
@@ -136,7 +136,7 @@ struct CostTests {
         #expect(cost.writes == 10 + 2 && cost.reads == 10 + 1)
     }
 
-    @Test func `fifty who follow an object hear and read as one`() async throws {
+    @Test func `fifty readers of an object share one watch and one read`() async throws {
         struct Thing: StoredObject { var id: Int, value = 0 }
         let begun = Kept(0)
         let cost = try await Self.cost { zk in

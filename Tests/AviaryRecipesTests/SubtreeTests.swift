@@ -28,7 +28,9 @@ struct SubtreeTests {
     }
 
     @Test(arguments: [true, false])
-    func `a listing and a delete take one request each, or fall back`(isOn: Bool) async throws {
+    func `a listing and a recursive delete use Keeper's requests only if offered`(isOn: Bool)
+        async throws
+    {
         try await withTree(["keeperExtensions": "\(isOn)"]) { zk, tap in
             let children = try await zk.getChildrenWithData("/a").sorted { $0.path < $1.path }
             #expect(children.map(\.text) == ["/a/b", "/a/c"])
@@ -77,7 +79,9 @@ struct SubtreeTests {
         }
     }
 
-    @Test func `a child with a closed ACL makes both fall back`() async throws {
+    @Test func `listing and recursive delete fall back if a child's ACL denies access`()
+        async throws
+    {
         try await withTree { zk, _ in
             try await zk.setACL("/a/c", Self.locked)
             let denied = await #expect(throws: ClientError.self) {
@@ -124,7 +128,9 @@ struct SubtreeTests {
         }
     }
 
-    @Test func `both respect a chroot, and a multiRead still has its errors`() async throws {
+    @Test func `listing and recursive delete respect a chroot, and multiRead reports errors`()
+        async throws
+    {
         try await withSession { server, zk in
             try await zk.create("/app/a/b", "b", parents: .persistent)
             try await ZooKeeper.withSession(server.connectString + "/app") { inner in

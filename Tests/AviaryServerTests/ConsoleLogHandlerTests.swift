@@ -17,7 +17,7 @@ struct `A line of the log` {
             isColored: isColored)
     }
 
-    @Test func `has the time, the level, the message and the metadata by key`() {
+    @Test func `a log line has the time, level, message and metadata sorted by key`() {
         #expect(
             line(
                 "session opened", ["session": "0x1", "remote": "a:1"],
@@ -30,17 +30,17 @@ struct `A line of the log` {
         (951_782_400, "2000-02-29T00:00:00"), (951_868_800, "2000-03-01T00:00:00"),
         (1_735_689_599, "2024-12-31T23:59:59"), (4_107_542_400, "2100-03-01T00:00:00"),
     ])
-    func `has the right date`(seconds: Int, expected: String) {
+    func `a log line has the correct date`(seconds: Int, expected: String) {
         #expect(line("", atSeconds: seconds).hasPrefix(expected + ".000Z "))
     }
 
-    @Test func `escapes line breaks and quotes`() {
+    @Test func `line breaks and quotes in a log line are escaped`() {
         #expect(
             line("a\nb", ["k": "x\r\ny=\"1\"", "e": ""])
                 == "1970-01-01T00:00:00.000Z info     a\\nb e=\"\" k=\"x\\r\\ny=\\\"1\\\"\"\n")
     }
 
-    @Test func `colours the level alone`() {
+    @Test func `only the level of a log line is coloured`() {
         #expect(
             line("m", level: .error, isColored: true)
                 == "1970-01-01T00:00:00.000Z \u{1B}[31merror   \u{1B}[0m m\n")

@@ -245,7 +245,7 @@ struct MemberStartupTests {
             try start(listed: Self.members(1)) { $0.recovery.hashSeed = 8 }.recovered.history == id)
     }
 
-    @Test func `a proposal to go on alone begins no history`() throws {
+    @Test func `an uncommitted proposal of a single voter does not begin a new history`() throws {
         try follow(start())
         var files = SimulatedFiles(disk: disk)
         let (all, alone) = (
@@ -301,8 +301,9 @@ struct MemberStartupTests {
     }
 
     @Test(arguments: [(["log.1"], []), ([], ["log.1"])] as [([String], [String])])
-    func `a snapshot does not make up for misplaced logs`(outer: [String], nested: [String]) throws
-    {
+    func `misplaced logs stop the start even if a snapshot is in place`(
+        outer: [String], nested: [String]
+    ) throws {
         let check = { (inner: [String]) in
             try MisplacedFiles.check(outer, nested: nested, in: "log", inner: inner, isLogDir: true)
         }

@@ -97,8 +97,9 @@ struct TornBatchTests {
     }
 
     @Test(arguments: Evidence.allCases)
-    func `a hole is damage if anything speaks against an unfinished sync`(evidence: Evidence) throws
-    {
+    func `a hole counts as damage if there is evidence that it is not a torn batch`(
+        evidence: Evidence
+    ) throws {
         let test = try TornBatchTests(lastDelayMilliseconds: evidence == .longBatch ? 3000 : 0)
         var files = SimulatedFiles(disk: test.disk)
         try test.fill(

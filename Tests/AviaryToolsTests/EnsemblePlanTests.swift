@@ -131,7 +131,9 @@ struct EnsemblePlanTests {
         }
     }
 
-    @Test func `a named successor must be a voter in sync, and needs a hand-over`() throws {
+    @Test func `a named successor must be a voter in sync, under a leader that can hand over`()
+        throws
+    {
         let view = try Self.view(voters: 5, observers: [6], up: [2, 1, 3, 4, 6])
         func plan(_ id: Int64, handsOver: Bool = true) throws -> EnsemblePlan {
             try EnsemblePlan(.transfer(to: ServerID(id)), view, leaderHandsOver: handsOver)

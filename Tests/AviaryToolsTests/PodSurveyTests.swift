@@ -60,7 +60,7 @@ struct PodSurveyTests {
     }
 
     @Test(arguments: ["ttt", "-tt", "xtt", "ltt", "--t"])
-    func `in a teardown, or beside a new installation that cannot join, no pod stays`(pods: String)
+    func `no pod delays its stop in a teardown, or beside a new pod that cannot join`(pods: String)
         throws
     {
         #expect(try Self.survey(pods).staying.isEmpty)
@@ -128,7 +128,9 @@ struct PodSurveyTests {
             ("xxl", 2, true), ("xll", 1, true), ("lxx", 0, false), ("ssl", 2, false),
             ("xsl", 2, false), ("lll", 2, false),
         ])
-    func `a rollout passes a pod only if no quorum is left`(pods: String, own: Int, passes: Bool)
+    func `a pod lets a rollout continue without a quorum only if no pod serves`(
+        pods: String, own: Int, passes: Bool
+    )
         throws
     {
         #expect(try Self.survey(pods).rolloutMayPass(Self.id(own)) == passes)
@@ -144,7 +146,7 @@ struct PodSurveyTests {
             ("xxl", 3, true), ("xssss", 5, true), ("xxsss", 5, false), ("sssxx", 5, true),
             ("xssss", 3, false), ("s", 3, true), ("xs", 2, true),
         ])
-    func `an upgrade is refused if it would reach a pod that is needed`(
+    func `an upgrade is refused if it would restart a pod that the quorum needs`(
         pods: String, count: Int, isAllowed: Bool
     ) throws {
         let (survey, listed) = (try Self.survey(pods), try Self.list(count).ids)

@@ -9,7 +9,7 @@ import Testing
 struct FoundingTests {
     private let candidate = Vote(leader: ServerID(3), zxid: .zero, peerEpoch: 0)
 
-    @Test func `all voters found an ensemble at once, in epoch 1 and with an id`() {
+    @Test func `all voters bootstrap an ensemble at once, in epoch 1 and with a history id`() {
         var bench = PeerBench(3, with: .empty) {
             $0.bootstrap = BootstrapPolicy(partners: .allVoters)
         }
@@ -27,7 +27,7 @@ struct FoundingTests {
     }
 
     /// The absent voter may have data of any epoch, and clients that have seen it.
-    @Test func `a majority founds an ensemble after a short wait, regardless of initLimit`() {
+    @Test func `a majority bootstraps after a short wait, regardless of initLimit`() {
         var bench = PeerBench(3, with: .empty) { $0.initLimit = 30_000 }
         bench.hear(1, .empty)
         _ = bench.pass(9800)
@@ -48,7 +48,7 @@ struct FoundingTests {
     }
 
     @Test(arguments: Obstacle.allCases)
-    func `a majority founds no ensemble if a setting or a trace of data forbids it`(
+    func `a majority does not bootstrap if a setting or a trace of data forbids it`(
         obstacle: Obstacle
     ) {
         var bench = PeerBench(3, with: .empty, .recovering(hadData: obstacle == .setAside)) {
@@ -76,7 +76,7 @@ struct FoundingTests {
     }
 
     /// Server 1 has `joinOnly`, and joins once it hears that the others have a leader.
-    @Test func `a founder waits for a voter that abstains`() {
+    @Test func `a bootstrapping leader waits for a voter that abstains`() {
         var bench = PeerBench(3, with: .empty) {
             $0.bootstrap = BootstrapPolicy(partners: .allVoters)
         }
@@ -90,7 +90,7 @@ struct FoundingTests {
     }
 
     /// Server 3 had entered the first epoch, and server 1 had not, when the power failed.
-    @Test func `an interrupted founding resumes`() {
+    @Test func `an interrupted bootstrap resumes`() {
         var entered = LogSummary.complete(upTo: zxid(5, 0))
         (entered.last, entered.committed) = (.zero, .zero)
         var bench = PeerBench(3, with: entered)
@@ -106,7 +106,7 @@ struct FoundingTests {
     }
 
     /// Server 2 led the first epoch and logged a proposal. Server 1 had entered that epoch, and server 3 had not.
-    @Test func `a founder continues the history that a learner had entered`() throws {
+    @Test func `a bootstrapping leader continues the history that a learner had entered`() throws {
         let former = LogSummary.complete(upTo: zxid(5, 1))
         var entered = former
         (entered.last, entered.committed) = (.zero, .zero)

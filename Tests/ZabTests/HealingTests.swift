@@ -71,7 +71,8 @@ struct HealingTests {
         #expect(basis("c--") { $0.lostVoters = servers(2, 3) } == nil)
     }
 
-    @Test func `a best survivor passes the elections it missed after an epoch from the clock`() {
+    @Test
+    func `a best survivor's epoch is far above its last one, even if that came from the clock`() {
         var bench = PeerBench(3, with: .complete(upTo: zxid(PeerBench.clockEpoch, 7)))
         bench.win(as: 3, with: [1: .empty, 2: .empty])
         for server in [1, 2] as [Int64] { bench.introduce(server, .empty) }
@@ -123,7 +124,7 @@ struct HealingTests {
 
     // MARK: History ids
 
-    @Test func `an id that was drawn for existing data says nothing about an earlier log`() {
+    @Test func `an id drawn for existing data does not conflict with an earlier log`() {
         var redrawn = LogSummary.complete(upTo: zxid(8, 2), id: HistoryID(value: 88, epoch: 8))
         #expect(redrawn.conflicts(with: .complete()))
         redrawn.lineage.enter(8, nonce: 88, after: zxid(7, 3))

@@ -51,7 +51,7 @@ struct LogSummaryTests {
         #expect(!summary.holds(zxid(3, 0), nonce: 33))
     }
 
-    @Test func `a lagging member does not conflict, but a separately founded one does`() {
+    @Test func `a lagging member does not conflict, but one bootstrapped separately does`() {
         let own = LogSummary(lineage: lineage, last: zxid(4, 5), committed: zxid(4, 3))
         let behind = LogSummary(
             lineage: Self.lineage((1, 11, .zero)), last: zxid(1, 2), committed: zxid(1, 2))
@@ -98,7 +98,7 @@ struct LogSummaryTests {
 
     /// The directory of a standalone server, or of Apache's, tells only where its log ends.
     @Test
-    func `a log without a lineage conflicts with an ensemble founded without that log`() {
+    func `a log without a lineage conflicts with an ensemble bootstrapped without it`() {
         let ensemble = LogSummary(
             lineage: Self.lineage((3_000_000, 5, .zero)), last: zxid(3_000_000, 8),
             committed: zxid(3_000_000, 8))
@@ -128,7 +128,7 @@ struct LogSummaryTests {
     }
 
     /// Epoch 3 began after 1:3, and its leader was lost before anybody else had 3:4.
-    @Test func `a leader covers a member even if it lacks the member's uncommitted entries`() {
+    @Test func `a leader that lacks only a member's uncommitted entries does not conflict`() {
         let late = LogSummary(logEndingWith: zxid(3, 4), in: 3)
         for lineage in [
             Self.lineage((4, 0, zxid(1, 3))),

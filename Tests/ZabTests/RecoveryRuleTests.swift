@@ -321,7 +321,9 @@ struct RecoveryRuleTests {
 
     /// Its ensemble was founded a moment ago, and no client has connected yet. A crash may have lost the note that it served.
     @Test(arguments: [zxid(5, 0), .zero])
-    func `a founder without a transaction takes no list from an old machine`(committed: Zxid) {
+    func `a new ensemble's member without transactions ignores an old machine's list`(
+        committed: Zxid
+    ) {
         var own = LogSummary.complete(upTo: zxid(5, 0)).withoutTransactions
         own.committed = committed
         let old = EnsembleConfiguration(voters: servers(1, 4, 5)).versioned(zxid(9, 2))
@@ -343,7 +345,7 @@ struct RecoveryRuleTests {
     }
 
     /// A catch-up that begins in memory continues in the log if writes overtake it.
-    @Test func `the log of the history in memory is needed before any learner lags`() {
+    @Test func `a leader keeps the log of its in-memory history even if no learner lags`() {
         #expect(PeerBench.serving().peer.neededLog == zxid(5, 7))
     }
 

@@ -80,7 +80,7 @@ struct StalledLeaderTests {
         #expect(bench.peer.role == .following(ServerID(3)))
     }
 
-    @Test func `a follower answers again while a long message arrives, for at most syncLimit`() {
+    @Test func `a follower repeats its ping reply during a long message, up to syncLimit`() {
         var bench = awaitingCommit()
         ping(&bench, for: 250)
         var answers = 0
@@ -129,8 +129,7 @@ struct StalledLeaderTests {
         #expect(bench.pass(250).isEmpty)
     }
 
-    @Test func `a serving follower applies a backlog in batches, and answers a sync in its place`()
-    {
+    @Test func `a serving follower applies a backlog in batches, and answers a sync in order`() {
         var bench = synchronized { $0.batchByteLimit = 16 }
         _ = bench.fromLeader(.upToDate)
         _ = bench.fromLeader(.ping(.zero))

@@ -64,7 +64,7 @@ struct TimeoutTests {
         #expect(bench.peer.lastStepDownReason == .leaderSilent)
     }
 
-    @Test func `new histories keep zxids exact as doubles, and old ones never go back`() {
+    @Test func `clock epochs keep new zxids below 2^53, and never lower an old history's epoch`() {
         let year2060: Int64 = 2_840_140_800_000
         #expect(Zxid(epoch: Zxid.epochByClock(atMilliseconds: year2060) + 1).rawValue < 1 << 53)
         let christmas2026: Int64 = 1_798_156_800_000

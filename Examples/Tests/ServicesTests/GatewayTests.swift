@@ -137,7 +137,7 @@ struct GatewayTests {
         }
     }
 
-    @Test func `a replica whose number is taken says that it waits`() async throws {
+    @Test func `a replica whose number is taken reports that it is waiting`() async throws {
         try await withSystem { server, system in
             try await configure(system)
             try await join(system, "solver", "1", busy: 0) {

@@ -128,7 +128,7 @@ struct MemberGroupTests {
         }
     }
 
-    @Test func `the names of kazoo's parties are written and read`() async throws {
+    @Test func `kazoo's party node names are written and parsed`() async throws {
         try await withSession { _, zk in
             let party = MemberGroup(zk, at: "/party", names: .party)
             try await party.withMembership("me") { _ in

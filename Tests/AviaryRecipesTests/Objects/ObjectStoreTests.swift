@@ -199,7 +199,7 @@ struct ObjectStoreTests {
         }
     }
 
-    @Test func `a body that fails over an inconsistent read runs again`() async throws {
+    @Test func `a transaction that throws after an inconsistent read is retried`() async throws {
         struct Link: StoredObject { var id: Int, next: Int? }
         try await withSession { _, zk in
             let store = ObjectStore(zk, at: "/links")

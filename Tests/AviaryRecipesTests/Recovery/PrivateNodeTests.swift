@@ -54,7 +54,7 @@ struct PrivateNodeTests {
     }
 
     @Test(arguments: [false, true])
-    func `a private holder is waited for`(isClaim: Bool) async throws {
+    func `a contender waits for a holder whose node it cannot read`(isClaim: Bool) async throws {
         try await withSkippingSession { zk in
             let holder = try await zk.create(
                 "/Thing/0123456789abcdef0123456789abcdef__lock__", acl: secret,

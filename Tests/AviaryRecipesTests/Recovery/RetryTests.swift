@@ -85,7 +85,9 @@ struct RetryTests {
         }
     }
 
-    @Test func `a body that is not repeatable ends with an unknown outcome`() async throws {
+    @Test func `session renewal does not repeat a body whose write has an unknown outcome`()
+        async throws
+    {
         let cases: [(any Error, runs: Int)] = [
             (RecipeError.outcomeUnknown(lost), 1),
             (RecipeError.outcomeUnknown(ClientError(.sessionExpired, .unknown)), 1),

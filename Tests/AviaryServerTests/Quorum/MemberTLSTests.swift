@@ -45,7 +45,7 @@ struct MemberTLSTests {
     }
 
     @Test(arguments: [(1, 2), (2, 1)])
-    func `votes and packets go both ways, whichever of two members calls first`(
+    func `votes and packets flow both ways, whichever member connects first`(
         first: Int, second: Int
     ) async throws {
         let tls = try Self.tls("server.pem", "sslQuorum=true")

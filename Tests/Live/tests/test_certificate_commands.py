@@ -203,7 +203,7 @@ class Deploying(InitCase):
         harness.wait_until(lambda: not revoked.connected, 60, 'that the connection is closed')
         self.assertTrue(other.exists('/'))
 
-    def test_a_server_that_refuses_the_new_administrator_is_behind(self):
+    def test_a_server_that_refuses_the_new_administrator_is_reported_as_outdated(self):
         for step in ('add', 'reissue'):
             self.ends(0, 'certificates', 'rotate-ca', 'orders', step, '--offline')
         self.assertIn('not loaded yet on localhost', self.step(2, 'retire'))
@@ -240,7 +240,7 @@ class RunningEnsemble(InitCase):
         self.servers = [self.serve(each) for each in self.configurations]
         self.wait_until_serving(*self.configurations)
 
-    def test_a_revocation_leaves_a_quorum(self):
+    def test_a_revocation_that_would_lose_quorum_is_refused(self):
         names = [each.parent.name for each in self.configurations]
         self.assertIn('not a quorum', self.run_tool('certificates', 'revoke', 'orders', *names[1:]).stderr)
         self.ends(0, 'certificates', 'revoke', 'orders', names[2])
@@ -291,7 +291,7 @@ class Rotating(DirectoryCase):
     def refused_step(self, step):
         return self.refused('certificates', 'rotate-ca', 'orders', step, '--offline')
 
-    def test_steps_keep_their_order_can_be_repeated_and_keep_revocations(self):
+    def test_rotation_steps_are_ordered_and_repeatable_and_keep_revocations(self):
         app, jobs = self.keep('clients/app/app.pem', 'app.pem'), self.keep('clients/jobs/jobs.pem', 'jobs.pem')
         self.ends(0, 'certificates', 'revoke', 'orders', 'jobs')
         self.assertIn('orders add', self.refused_step('reissue'))

@@ -48,7 +48,7 @@ class Files(certificates.CertificateCase):
             with self.subTest(name):
                 self.assert_serves(*folder.stores(trust=name))
 
-    def test_a_truncated_trust_store_is_not_taken_for_a_shorter_one(self):
+    def test_a_truncated_trust_store_is_refused(self):
         path = self.folder.join("trust.pem", "server.crt", "ca.crt")
         path.write_bytes(path.read_bytes()[:-100])
         with self.assertRaisesRegex(harness.StartRefused, "is it whole"):

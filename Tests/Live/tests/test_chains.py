@@ -184,7 +184,7 @@ class Table:
 
 @needs_apache_39
 class Chains(certificates.CertificateCase):
-    def test_each_chain_gets_its_verdict(self):
+    def test_each_chain_is_accepted_or_refused_as_expected(self):
         rows = Table(self.folder).rows
         self.assertGreaterEqual(len(rows), 60)
         stores = self.folder.stores(trust="trust.pem")

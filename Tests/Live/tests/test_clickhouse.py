@@ -118,7 +118,7 @@ class Extensions(unittest.TestCase):
         self.assertGreater(requests, 1000)
         self.assertIn("Code: 344", clickhouse.run(*TRANSACTION))
 
-    def test_an_ensemble_announces_them_once_it_has_seen_every_member_and_despite_absences(self):
+    def test_extensions_stay_on_once_the_ensemble_has_seen_every_member(self):
         ensemble = ensembles.Ensemble([AVIARY] * 4, observers=[4], has_observer_masters=True)
         self.addCleanup(ensemble.stop)
         ensemble.start_some(1, 2, 3)
@@ -148,7 +148,7 @@ class Extensions(unittest.TestCase):
             ensemble.wait_until_serving(ensemble.running)
             self.assertEqual([announced(member) for member in ensemble.running], [expected] * 2)
 
-    def test_log_and_doctor_name_the_member_that_keeps_them_off(self):
+    def test_log_and_doctor_name_the_member_that_keeps_the_extensions_off(self):
         for culprit in (1, 3):
             ensemble = ensembles.Ensemble([AVIARY] * 3)
             with ensemble[culprit].configuration.open("a") as file:
@@ -163,7 +163,7 @@ class Extensions(unittest.TestCase):
     @needs_apache
     @needs_clickhouse
     @needs_kazoo
-    def test_an_apache_member_applies_their_transactions_and_ends_the_announcement(self):
+    def test_an_apache_member_applies_keeper_writes_and_turns_the_extensions_off(self):
         ensemble = self.start(ensembles.Ensemble([AVIARY] * 3))
         self.wait_for_flags(ensemble.members, ALL_FLAGS)
         self.assert_clickhouse_uses_them(ensemble[1])

@@ -146,7 +146,7 @@ class AnonymousUnlocking(unittest.TestCase):
         self.admin.send("lock", {}, cookie)
         self.assertEqual(403, self.admin.send("set", change, cookie)[0])
 
-    def test_a_server_that_restricts_logins_or_writing_refuses_it(self):
+    def test_a_server_that_restricts_logins_or_writing_refuses_anonymous_edits(self):
         for settings, status in (
             (["console.readOnly=true"], 403),
             (["DigestAuthenticationProvider.enabled=false"], 401),

@@ -66,7 +66,7 @@ class SeparateLogDisk(ToolCase):
         self.server.start()
         self.assertEqual("x\n", self.shell("get /precious"))
 
-    def test_a_backup_that_lost_its_end_is_not_taken_for_whole(self):
+    def test_a_truncated_backup_is_detected(self):
         self.shell(*(f"create /n{number} x" for number in range(20)))
         self.ends(0, "backup", self.zoo_cfg, "out")
         log = next((self.folder / "out/version-2").glob("log.*"))

@@ -34,7 +34,7 @@ def single_member(*settings, client=""):
 
 
 class Secrets(certificates.CertificateCase):
-    def test_a_secret_appears_nowhere_whichever_way_it_comes(self):
+    def test_a_secret_is_never_shown_regardless_of_its_source(self):
         folder = self.folder
         folder.openssl(f"pkcs12 -export -in server.pem -passout pass:{MARKER} -out server.p12")
         (folder / "users").write_text(f"bob:{MARKER}\n")
@@ -102,7 +102,7 @@ class Exposure(unittest.TestCase):
         client.create(f"/{MARKER}")
         self.assertIn(MARKER, self.http.ask("/metrics")[2])
 
-    def test_only_administrators_hear_of_changes_below_a_closed_node(self):
+    def test_only_administrators_see_changes_below_a_closed_node(self):
         client = self.server(harness.SUPER_DIGEST).start().client()
         client.authenticate("digest", "bob:password")
         client.create("/app", acl=CREATOR)

@@ -135,7 +135,7 @@ class Campaign(WitnessCase):
         self.assertEqual([], self.disturbed_by(CAMPAIGN))
 
     @needs_apache_39
-    def test_the_witnesses_notice_apaches_elections(self):
+    def test_an_election_in_apache_disconnects_the_clients(self):
         for host in self.hosts:
             host.run_apache(*QUICK_JVM)
         noticed = self.disturbed_by(CAMPAIGN)
@@ -164,7 +164,7 @@ class Settings(FailoverCase):
             self.assertEqual(rawclient.OK, client.create("/after").error)
         self.assertEqual((1, 0), self.held_and_closed(follower))
 
-    def test_one_key_restores_closing_at_once(self):
+    def test_connections_close_at_once_with_hold_connections_off(self):
         leader, follower, _ = self.deploy("holdConnections=false")
         client = follower.client()
         with self.kill(leader), self.assertRaises(ConnectionError):

@@ -188,7 +188,7 @@ class FiveMembers(PartitionCase):
 @needs_kazoo
 @needs_curator
 class Campaign(unittest.TestCase):
-    def test_many_partitions_side_by_side(self):
+    def test_guarantees_hold_through_many_concurrent_partitions(self):
         """The ensembles mostly wait for timeouts. Each has a process, and thus a network, of its own."""
         tests = [*(f".Partitions.test_with_ticks_of_{tick}_ms" for tick in (500, 2000, 3000)), ".FiveMembers."]
         # The second of each pair begins with other kinds.

@@ -51,7 +51,7 @@ class NarrowLink(DeploymentCase):
 
 
 class Outage(unittest.TestCase):
-    def test_only_a_member_without_an_exclusive_claim_rides_it_out(self):
+    def test_only_a_member_without_an_exclusive_claim_survives_an_outage(self):
         server = harness.Server()
         self.addCleanup(server.stop)
         server.start()

@@ -93,7 +93,7 @@ class ThreePods(Rollouts, variants.Plain):
         self.resume(0)
         self.assert_converges(1)
 
-    def test_terminating_pods_wait_for_the_sake_of_a_pod_that_their_list_lacks(self):
+    def test_terminating_pods_wait_for_a_pod_that_is_missing_from_their_list(self):
         self.install()
         self.crash(0)
         waiting = [self.pod(1), self.pod(2)]

@@ -259,7 +259,7 @@ class Founding(SecuredCase):
         self.start(self.hosts[2])
         self.assert_all_have(written)
 
-    def test_a_majority_does_not_found_an_ensemble_that_needs_all_voters(self):
+    def test_a_majority_does_not_bootstrap_an_ensemble_that_needs_all_voters(self):
         *pair, last = self.hosts
         self.configure(self.hosts, self.hosts, "foundWithAllVoters=true", "foundingWait=0")
         self.spawn(*pair)
@@ -279,11 +279,11 @@ class Founding(SecuredCase):
         self.assert_all_have(self.serving(*hosts)[0].write(), *hosts)
         self.assertEqual([], [host.number for host in hosts if "are lost" in host.log_text()])
 
-    def test_an_interrupted_founding_by_all_voters_resumes(self):
+    def test_an_interrupted_bootstrap_by_all_voters_resumes(self):
         self.configure(self.hosts, self.hosts, "foundWithAllVoters=true")
         self.assert_resumes(*self.hosts)
 
-    def test_an_interrupted_founding_by_a_majority_resumes(self):
+    def test_an_interrupted_bootstrap_by_a_majority_resumes(self):
         self.configure(self.hosts, self.hosts, "foundingWait=200")
         self.assert_resumes(*self.hosts[:2])
 

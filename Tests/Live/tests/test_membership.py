@@ -38,7 +38,7 @@ class Membership(DeploymentCase):
     def test_an_old_zoo_cfg_does_not_undo_a_reconfiguration(self):
         self.assert_waits_for_the_others(self.grow())
 
-    def test_the_log_stands_in_for_the_membership_file(self):
+    def test_members_are_read_from_the_log_if_the_membership_file_is_missing(self):
         written = self.grow()
         (self.hosts[0].data / "version-2/membership").unlink()
         self.assert_waits_for_the_others(written)

@@ -98,7 +98,7 @@ def srvr(case, number):
 
 
 class Download(LabCase):
-    def test_it_survives_a_leader_kill_agent_restarts_and_a_migration(self):
+    def test_a_connection_survives_a_leader_kill_agent_restarts_and_a_migration(self):
         """The client reads one part after each fault. A part is larger than all socket buffers together."""
         leader = next(number for number in (1, 2, 3) if "leader" in srvr(self, number))
         faults = [f"lab stop aviary h{leader} KILL", "lab stop agent h1 && lab start agent h1", "lab migrate app h2",
@@ -144,7 +144,7 @@ class Monitor(SingleProcessCase):
 
 
 class Container(SingleProcessCase):
-    def test_it_is_restarted_never_runs_twice_and_dies_with_its_agent(self):
+    def test_a_container_is_restarted_never_runs_twice_and_dies_with_its_agent(self):
         self.sh("lab api create-port spare front 10.0.0.8 && lab api create-port vpn front 10.0.0.9")
         self.sh("lab api create-container unknown --command id --own-port spare")
         self.sh("lab api create-container vpn --command web --own-port vpn")

@@ -48,7 +48,7 @@ class FromInit(InstalledCase):
         run = self.workstation.attempt(f"aviary doctor {options}")
         return json.loads(run.stdout.splitlines()[0])["advice"]
 
-    def test_founding_needs_all_servers_and_the_doctor_says_which(self):
+    def test_bootstrap_needs_all_servers_and_the_doctor_names_the_missing_ones(self):
         ((command,),) = manual.blocks("ensemble.md", "An ensemble with TLS")
         printed = self.workstation.run(command)
         self.assertIn("once all 3 servers have started", printed)
@@ -341,7 +341,7 @@ class Places(ToolCase):
         (self.folder / "zoo.cfg").write_text(f"dataDir={self.folder}/data\nclientPort=2181\n")
         self.assertIsNone(self.value("data", "verify", "zoo.cfg")["snapshot"])
 
-    def test_a_pod_that_never_had_a_leader_founds_the_ensemble(self):
+    def test_a_pod_that_never_had_a_leader_bootstraps_the_ensemble(self):
         files = self.folder / "data/version-2"
         files.mkdir(parents=True)
         (self.folder / "chart").mkdir()

@@ -74,7 +74,7 @@ class Values(ShellCase):
 
 
 class Mistakes(ShellCase):
-    def test_a_terminal_gets_one_line_for_each(self):
+    def test_a_terminal_gets_one_line_for_each_mistake(self):
         self.shell("create", self.path, "\x1b]0;title\x07")
         typist = Typist(self, self.server.hosts)
         typist.expect(r"\(CONNECTED\) 0\] ")

@@ -73,7 +73,7 @@ class Tenants(harness.ServerCase):
         self.assertEqual([result.get(timeout=30) for result in results], [None] * 13)
         self.assertEqual(states, [])
 
-    def test_an_ephemeral_node_too_many_is_refused_and_counted(self):
+    def test_an_ephemeral_node_over_the_limit_is_refused_and_counted(self):
         client = self.server.client()
         client.create("/few")
         errors = [client.create(f"/few/{name}", flags=rawclient.EPHEMERAL).error for name in "abc"]

@@ -261,7 +261,7 @@ class Large(TopCase):
         self.assertEqual(200, owner.call(*operations.exists("/quiet")).body.stat()["numChildren"])
         self.assertEqual({rawclient.OK}, {client.call(*operations.exists("/")).error for client in quiet})
 
-    def test_slow_disks_of_the_followers_are_the_quorum_to_the_leader(self):
+    def test_the_leader_blames_the_quorum_for_slow_disks_of_its_followers(self):
         ensemble = self.ensemble()
         library = process_faults.build(self.folder)
         disks = {each: process_faults.Conditions(self.folder / str(each.identity), library)
