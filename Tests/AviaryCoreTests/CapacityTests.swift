@@ -96,5 +96,7 @@ extension CoreHarness {
         for _ in 0..<count / 100 { advance(milliseconds: 2) }
         precondition(core.sessionCount == 0 && core.watches.isEmpty, "the crowd is gone")
         forgetDisk()
+        // A server takes a reading every second.
+        _ = reading()
     }
 }
