@@ -7,8 +7,10 @@ package enum SecretSetting {
     package static func matches(_ key: some StringProtocol) -> Bool {
         let key = key.lowercased()
         if key.hasSuffix("passwordpath") || key.hasPrefix("connection_throttle") { return false }
-        // A tenant's identity may be a password hash, and its path may be one that an ACL hides.
-        if key.contains("tenant."), key.hasSuffix(".identity") || key.hasSuffix(".path") {
+        // A tenant's or a grant's identity may be a password hash, and an ACL may hide its path.
+        if key.contains("tenant.") || key.contains("feed."),
+            key.hasSuffix(".identity") || key.hasSuffix(".path")
+        {
             return true
         }
         return ["password", "passwd", "secret", "superdigest", "token"].contains {

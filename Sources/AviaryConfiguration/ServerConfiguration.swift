@@ -30,6 +30,7 @@ package struct ServerConfiguration: Sendable, Hashable {
     /// Deviation: ZooKeeper purges only if configured to, and then at this interval. Aviary purges
     /// after each snapshot.
     package var autopurgeIntervalMilliseconds: Int64 = 3_600_000
+    package var retention = Retention()
     /// The keys that decide when a member without data may vote; see `bootstrapPolicy`.
     package var bootstrap = BootstrapPolicy.Settings()
     /// Whether to create a missing data directory.
@@ -85,6 +86,7 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var security = SecurityConfiguration()
     package var encryption = EncryptionConfiguration()
     package var admin = AdminConfiguration()
+    package var feedGrants: [FeedGrant] = []
     /// The audit log's file; nil for the server's log.
     package var auditFile: String?
     /// Empty if the command line decides.

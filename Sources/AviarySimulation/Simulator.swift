@@ -24,6 +24,7 @@ package final class Simulator {
     var checker: ProtocolChecker
     var contract = ClientChecker()
     var availability = AvailabilityChecker()
+    private var feedCheckers: [FeedChecker] = []
     /// The time at which all faults end.
     let faultsEnd: Int64
     var ending = Ending.faults
@@ -109,6 +110,9 @@ package final class Simulator {
         self.random = random
         if knobs.hasExternalClients { return }
         clients = (0..<knobs.clients).map { SimulatedClient($0, knobs, seed: self.random.next()) }
+        // An injected bug is for the checker of its own rule to find.
+        if sabotage != nil { return }
+        feedCheckers = [200, 3000].map { FeedChecker(seed: seed &* 7 &+ UInt64($0), pause: $0) }
     }
 
     /// Runs with faults and then without, checking the invariants throughout.
@@ -139,6 +143,7 @@ package final class Simulator {
         journal.mix(now)
         journal.mix(next.code)
         performOrQueue(next)
+        for index in feedCheckers.indices { feedCheckers[index].act(in: self) }
         if eventCount > Self.maximumEvents {
             fail(.liveness, "it goes on for ever without getting anywhere")
         }

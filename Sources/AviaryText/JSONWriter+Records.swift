@@ -31,9 +31,9 @@ extension JSONWriter {
         guard withBytes else { return }
         // Write the bytes under both keys. In the shell's output `data` holds plain text, so
         // `base64` is the only key that has the same meaning in every tool.
-        let text = data.map { Base64.encode($0).description }
+        let text = data.map { Base64.encode($0).bytes }
         for key: StaticString in ["data", "base64"] {
-            if let text { add(key, text) } else { addNull(key) }
+            if let text { add(key, unescaped: text) } else { addNull(key) }
         }
     }
 

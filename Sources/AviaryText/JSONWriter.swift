@@ -3,8 +3,8 @@ import AviaryWire
 /// Writes one JSON value, with members in the order in which they are added.
 ///
 /// 64-bit ids are written as hexadecimal strings, because many JSON parsers keep only 53 bits.
-package struct JSONWriter {
-    package enum Layout {
+package struct JSONWriter: Sendable {
+    package enum Layout: Sendable {
         case oneLine
         /// The layout of Apache's admin server.
         case indented
@@ -43,6 +43,23 @@ package struct JSONWriter {
         needsComma = true
     }
 
+    /// Ends a value of JSON Lines, after which another may be written.
+    package mutating func endLine() {
+        bytes.append(UInt8(ascii: "\n"))
+        needsComma = false
+    }
+
+    /// Adds bytes between two lines.
+    package mutating func add(verbatim other: some Sequence<UInt8>) { bytes += other }
+
+    /// Adds a string whose bytes need no escapes.
+    mutating func add(_ key: StaticString, unescaped text: [UInt8]) {
+        begin(key)
+        bytes.append(UInt8(ascii: "\""))
+        bytes += text
+        bytes.append(UInt8(ascii: "\""))
+    }
+
     /// Names the next value.
     package mutating func add(key: String) {
         if needsComma { bytes.append(UInt8(ascii: ",")) }
@@ -65,7 +82,11 @@ package struct JSONWriter {
 
     /// Adds a zxid, a session id or a digest as a hexadecimal string.
     package mutating func add(_ key: StaticString? = nil, hexadecimal value: UInt64) {
-        add(key, "0x" + String(value, radix: 16))
+        begin(key)
+        bytes += "\"0x".utf8
+        let digitCount = max(1, 16 - value.leadingZeroBitCount / 4)
+        Hexadecimal.append(value, digitCount: digitCount, to: &bytes)
+        bytes.append(UInt8(ascii: "\""))
     }
 
     package mutating func add(_ key: StaticString? = nil, _ number: some BinaryInteger) {
@@ -105,6 +126,14 @@ package struct JSONWriter {
 
     private mutating func addString(_ text: String) {
         bytes.append(UInt8(ascii: "\""))
+        defer { bytes.append(UInt8(ascii: "\"")) }
+        let isPlain = text.utf8.allSatisfy {
+            $0 >= 0x20 && $0 != 0x7f && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\")
+        }
+        if isPlain {
+            bytes += text.utf8
+            return
+        }
         for byte in text.utf8 {
             switch byte {
             case UInt8(ascii: "\""), UInt8(ascii: "\\"):
@@ -119,6 +148,5 @@ package struct JSONWriter {
             default: bytes.append(byte)
             }
         }
-        bytes.append(UInt8(ascii: "\""))
     }
 }

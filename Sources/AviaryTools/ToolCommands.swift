@@ -17,7 +17,7 @@ package enum ToolCommands {
         name: "Data",
         subcommands: [
             BackupCommand.self, RestoreCommand.self, DataCommand.self, LogCommand.self,
-            SnapshotCommand.self,
+            SnapshotCommand.self, ChangesCommand.self,
         ])
 
     /// The subcommands of `aviary migrate`, other than the one that needs the server's code.

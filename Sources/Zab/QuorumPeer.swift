@@ -198,6 +198,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     }
 
     package var lastApplied: Zxid { durable.applied }
+    package var lastPersisted: Zxid { durable.persisted }
 
     /// Like `nextSyncRound`, for a request that a learner has forwarded.
     package func nextSyncRound(over link: LinkID) -> Int64 {

@@ -14,8 +14,8 @@ GROUPS = {
     "tls": """certificate_commands certificate_files chains exposure init init_clients lifecycle member_security
         tls_clients tls_records""",
     "kerberos": "kerberos kerberos_members login_files",
-    "tools": """audit aviary_cshell bench command_line configurations crash_reports doctor doctor_healthy
-        emergencies first_commands jobs shell_values
+    "tools": """audit aviary_cshell bench changes command_line configurations continuous_backup crash_reports
+        doctor doctor_healthy emergencies first_commands jobs shell_values
         keeper_move locks migrate operations previews process recovery_tools restore shell shell_editor
         tools top transfer tree""",
     "console": "console console_* http_limits monitoring prometheus",
@@ -37,7 +37,8 @@ NOT_IN_CI = """bench.AgainstApache bench.Workloads c_client_suite certificate_fi
     member_security.Authenticated member_security.Encrypted midonet.ClusterServices operations.Membership
     midonet_packets.Container midonet_packets.Download midonet_packets.Monitor
     migrate.Ensembles recipes.Recipes recovery_tools.FromInit restore.MixedMembers roundtrip.RoundTrip zkcli
-    top.Large top.Secured"""
+    top.Large top.Secured changes.Faults.test_a_reader_continues_* continuous_backup.Faults.test_fifty_*
+    continuous_backup.Faults.test_the_loss_*"""
 
 MARKERS = {
     **dict.fromkeys(GROUPS, "a group of live tests"),

@@ -194,6 +194,7 @@ final class AdminHandler: ChannelDuplexHandler {
             }
         case .events(let subscribe):
             if beginStream(response, byteCount: nil) { subscribe(channel) }
+        case .takeOver(let start): start(channel, version)
         case .snapshot(let content, let byteCount):
             guard limits.downloads.enter(until: channel.closeFuture) else {
                 var response = AdminResponse.text(

@@ -79,6 +79,8 @@ struct AdminResponse: Error {
         /// Server-sent events for as long as the connection lasts. The closure takes over the
         /// connection.
         case events(@Sendable (any Channel) -> Void)
+        /// The closure writes the whole response, including its head, and closes the connection.
+        case takeOver(@Sendable (any Channel, HTTPVersion) -> Void)
         case snapshot(SnapshotContent, byteCount: Int)
         /// A deferred response.
         case answer(@Sendable (any EventLoop) -> EventLoopFuture<AdminResponse>)

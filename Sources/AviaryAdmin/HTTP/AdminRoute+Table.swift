@@ -64,6 +64,8 @@ extension AdminRoute {
             Self(
                 .POST, "/api/close", .writingAdministrator, body: .small,
                 ConsoleWriting.decoding(writing.close)),
+            // The stream checks the caller's grant itself, for as long as it lasts.
+            Self(.GET, "/api/changes", .anyone) { ChangesResponse.response(to: $0, monitor) },
             Self(.GET, "/api/history", .administrator, api.history),
             Self(.GET, "/api/compare", .administrator, comparisons.compareMoments),
             Self(.POST, "/api/compare", .administrator, body: .snapshot, comparisons.compareUpload),

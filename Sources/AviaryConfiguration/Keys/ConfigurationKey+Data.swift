@@ -1,4 +1,5 @@
 import AviaryCore
+import AviaryStorage
 import Zab
 
 /// Data directories, and limits on the tree.
@@ -51,6 +52,14 @@ extension ConfigurationKey {
             "autopurge.purgeInterval", .interval(\.autopurgeIntervalMilliseconds),
             "The time between two purges of old snapshots and logs; 0: never.",
             note: "Purges after each snapshot, unless it is 0. Apache's default is 0.")
+        ConfigurationKey(
+            "autopurge.retainTime", .interval(\.retention.milliseconds),
+            "How far back a purge [keeps history](backup.md#keep-more-history), while the disk has room; 0: off.",
+            example: "24h", note: "Aviary's own key.")
+        ConfigurationKey(
+            "autopurge.retainBytes", .number(\.retention.bytes, in: 0...Int.max, of: "bytes"),
+            "A purge keeps older snapshots and logs until all of them reach this size; 0: off.",
+            example: "10000000000", note: "Aviary's own key.")
         ConfigurationKey(
             "datadir.autocreate", .boolean(\.dataDirAutocreate),
             "Whether a missing data directory is created.")

@@ -81,6 +81,11 @@ extension ConfigurationKey {
             "The SASL users, comma-separated, who alone may use `/` in a new ensemble.",
             example: "alice,bob", note: "Aviary's own key.")
         ConfigurationKey(
+            "feed.*", .family,
+            "An `identity` that may [follow the changes](changes.md#access) under a `path`.",
+            example: "/app", note: "Aviary's own keys."
+        ).with(wildcard: "NAME.FIELD", example: "app.path")
+        ConfigurationKey(
             "enableEagerACLCheck", .none("the leader checks every write", unless: "false"),
             "Whether a server checks ACLs before it forwards a write.", default: "false")
     }

@@ -1,7 +1,7 @@
 /// An interval in a `zoo.cfg`: hours, or a whole number with a unit, as in `30m`.
 ///
 /// Source: Time.parseTimeInterval and QuorumPeerConfig.parseProperties, ZooKeeper 3.10.
-enum IntervalText {
+package enum IntervalText {
     static let hour: Int64 = 3_600_000
 
     /// The units, largest first.
@@ -11,7 +11,7 @@ enum IntervalText {
     private static let otherUnits = ["h": hour, "d": 24 * hour]
 
     /// Parses an interval. Returns nil unless the text is a whole number with a valid unit.
-    static func milliseconds(of text: String) -> Int64? {
+    package static func milliseconds(of text: String) -> Int64? {
         let digits = text.prefix { !$0.isLetter }
         let name = text.dropFirst(digits.count).lowercased()
         guard let number = Int32(digits),

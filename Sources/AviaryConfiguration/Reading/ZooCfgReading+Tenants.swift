@@ -55,7 +55,8 @@ extension ZooCfgReading {
                 fields["identity"] == nil ? "it needs a tenant by identity" : "keep one of the two"
             throw refusal(other, "cannot be combined with \(path.key); \(advice)")
         }
-        let scope = fields["path"] == nil ? try identityScope(entry) : try subtreeScope(entry)
+        let scope =
+            fields["path"] == nil ? .identity(try identity(in: entry)) : try subtreeScope(entry)
         if let twin = configuration.core.tenants.first(where: { $0.scope == scope }) {
             throw refusal(entry, "is already the tenant \(twin.name)")
         }
@@ -85,9 +86,7 @@ extension ZooCfgReading {
         return .subtree(ByteString(Array(path.dropFirst())))
     }
 
-    private func identityScope(_ entry: PropertiesText.Entry) throws(ConfigurationError)
-        -> Tenant.Scope
-    {
+    func identity(in entry: PropertiesText.Entry) throws(ConfigurationError) -> Identity {
         let parts = entry.value.split(separator: ":", maxSplits: 1).map { ByteString(String($0)) }
         guard parts.count == 2, Identity(scheme: parts[0], id: parts[1]).isWellFormed else {
             throw refusal(
@@ -100,6 +99,6 @@ extension ZooCfgReading {
             throw refusal(
                 entry, "matches no certificate; write the name without spaces after its commas")
         }
-        return .identity(Identity(scheme: parts[0], id: parts[1]))
+        return Identity(scheme: parts[0], id: parts[1])
     }
 }

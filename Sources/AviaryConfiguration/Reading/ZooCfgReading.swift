@@ -63,6 +63,7 @@ struct ZooCfgReading {
             }
         }
         try takeTenants(others.filter { $0.key.hasPrefix("tenant.") && last[$0.key] == $0 })
+        try takeFeedGrants(others.filter { $0.key.hasPrefix("feed.") && last[$0.key] == $0 })
     }
 
     private mutating func take(_ entry: PropertiesText.Entry) throws(ConfigurationError) {
@@ -82,7 +83,7 @@ struct ZooCfgReading {
         case .refused(let reason, let harmless):
             if harmless != entry.value.lowercased() { throw refusal(entry, reason) }
         case .family where entry.key.hasPrefix("authProvider."): takeProvider(entry)
-        case .family where entry.key.hasPrefix("tenant."): break
+        case .family where ["tenant.", "feed."].contains(where: entry.key.hasPrefix): break
         case .family: configuration.security.superUsers.append(entry.value)
         }
     }

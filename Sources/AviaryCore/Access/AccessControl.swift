@@ -128,12 +128,17 @@ struct AccessControl: Sendable {
 
     /// The ACL with its digest hashes masked, or unchanged if the caller has the admin permission.
     func masked(_ list: [ACL], for identities: [Identity]) -> [ACL] {
-        if permits(list, .admin, identities) { return list }
-        return list.map { entry in
-            guard entry.identity.scheme == "digest" else { return entry }
-            let user = entry.identity.id.bytes.prefix { $0 != UInt8(ascii: ":") }
-            return ACL(
-                entry.permissions, "digest", ByteString(Array(user) + [UInt8](":x".utf8)))
+        permits(list, .admin, identities) ? list : list.withoutHashes
+    }
+}
+
+extension [ACL] {
+    /// The list with `x` in place of each password hash.
+    package var withoutHashes: [ACL] {
+        if self == ACL.openToAll { return self }
+        return map { entry in
+            guard let user = entry.identity.digestUser else { return entry }
+            return ACL(entry.permissions, "digest", ByteString(user.bytes + [UInt8](":x".utf8)))
         }
     }
 }

@@ -21,6 +21,9 @@ package struct AuditEntry: Hashable, Sendable {
         case restore
         /// Connections were closed, so that their clients move.
         case shed
+        /// A stream of the change feed, or of a continuous backup, was opened.
+        case changes
+        case backup
     }
 
     package let operation: Operation

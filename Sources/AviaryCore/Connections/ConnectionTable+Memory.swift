@@ -13,7 +13,7 @@ extension ConnectionTable {
     private var claimedBytes: Int {
         @inline(__always) get {
             buffers.usage.total &+ throttle.outstandingCost &+ throttle.expectedReplyBytes
-                &+ grantedBytes
+                &+ grantedBytes &+ buffers.streamBytes
         }
     }
 

@@ -21,6 +21,7 @@ extension ServerCore {
     }
     package var bufferedBytes: Int {
         connections.buffers.usage.total + connections.throttle.outstandingCost
+            + connections.buffers.streamBytes
     }
     package var connectionCount: Int { connections.count }
 

@@ -93,6 +93,8 @@ extension AuditEntry.Operation {
         case .snapshot: "snapshot"
         case .restore: "restore"
         case .shed: "shed"
+        case .changes: "changes"
+        case .backup: "backup"
         }
     }
 }

@@ -1,6 +1,7 @@
 import AviaryCore
 import AviaryLoad
 import AviarySockets
+import AviaryStorage
 import AviarySystem
 import AviaryTLS
 import AviaryWire
@@ -21,8 +22,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         case open
         /// The client has half-closed the connection, and its earlier requests are still pending.
         case draining
-        /// A long answer to a four letter word is being built on another thread, or a snapshot is
-        /// being sent.
+        /// A long answer to a four letter word is being built on another thread, or a snapshot or a
+        /// stream is being sent.
         case listing
         /// The last bytes are being sent.
         case closing(byClient: Bool)
@@ -335,12 +336,17 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             sendSnapshot()
             return true
         }
-        if word == LoadQuery.word, let context {
+        if word == LoadQuery.word || word == FeedQuery.word, let context {
             let rest = opening.readableBytesView.dropFirst(4)
             guard let request = WordRequest(rest, on: context.channel, certificate: certificate)
             else { return nil }
             if let id { driver.enter { core, _, _ in core.countWord(on: id) } }
-            words.load(request, then: awaitAnswer(context))
+            if word == LoadQuery.word {
+                words.load(request, then: awaitAnswer(context))
+            } else {
+                detach(context)
+                FeedWord.start(request, context, words.monitor)
+            }
             return true
         }
         if word == LocalDiagnosis.prefix, let context {
@@ -382,15 +388,19 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     private func sendSnapshot() {
-        guard let context, let id else { return }
+        guard let context, id != nil else { return }
         if let refusal = SnapshotSender.start(on: context.channel, certificate: certificate, words)
         {
             return close(after: ByteBuffer(string: refusal))
         }
-        // Detach the connection from the core, which closes connections that have no session and
-        // would cut a large transfer short.
+        detach(context)
+    }
+
+    /// Takes the connection away from the core, which closes connections that have no session and
+    /// would cut a long transfer short.
+    private func detach(_ context: ChannelHandlerContext) {
         state = .listing
-        guard self.id.take() != nil else { return }
+        guard let id = id.take() else { return }
         driver.disconnect(id, byClient: false, on: context.eventLoop)
     }
 }

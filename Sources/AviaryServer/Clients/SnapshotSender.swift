@@ -3,7 +3,6 @@ import AviaryCore
 import AviaryStorage
 import AviaryWire
 import NIOCore
-import Synchronization
 
 /// Answers the word `snap` on a TLS client port, for `aviary backup`: the line `snapshot ZXID`, and then a
 /// snapshot file of the tree at that transaction. Any other first line is the reason for a refusal.
@@ -13,8 +12,6 @@ import Synchronization
 final class SnapshotSender {
     static let word = "snap"
 
-    /// The limit on concurrent transfers. Each transfer keeps an old version of the tree in memory.
-    private static let maximumTransfers = 2
     private static let pieceByteCount = 64 << 10
     private static let stallLimit = TimeAmount.seconds(60)
 
@@ -30,7 +27,7 @@ final class SnapshotSender {
 
     /// Frees the transfer's slot now instead of when the channel has closed, because TLS may wait
     /// several seconds for the peer's close_notify.
-    deinit { words.snapshotTransfers.withLock { $0 -= 1 } }
+    deinit { words.monitor.feed.release(.tree) }
 
     /// - Returns: the refusal message; nil if the transfer has started. The channel is closed when
     ///   the transfer ends.
@@ -54,13 +51,8 @@ final class SnapshotSender {
         }
         let snapshot = monitor.read { $0.servesClients && !$0.isReadOnly ? $0.tree.snapshot : nil }
         guard let snapshot else { return "this server has no quorum\n" }
-        let isAdmitted = words.snapshotTransfers.withLock { count in
-            if count == maximumTransfers { return false }
-            count += 1
-            return true
-        }
-        guard isAdmitted else {
-            return "\(maximumTransfers) backups are already running; try again later\n"
+        guard monitor.feed.take(.tree) else {
+            return "\(ChangeFeed.Slot.tree.limit) backups are already running; try again later\n"
         }
         monitor.audit(.snapshot, by: caller, isSuccess: true)
         channel.write(ByteBuffer(string: "snapshot \(snapshot.zxid)\n"), promise: nil)

@@ -32,6 +32,8 @@ final class DiskThreads: Sendable {
     private let health = Mutex(Health())
     /// How many snapshots a purge retains; nil if purging is disabled.
     private let snapshotsToKeep: Int?
+    private let retention: Retention
+    private let retentionNotices = Mutex(NoticePace(perMinute: 1))
     private let slowSyncMilliseconds: Int64
     private let measured: Mutex<DiskStatistics>
     private let memory = Mutex(Memory())
@@ -56,6 +58,7 @@ final class DiskThreads: Sendable {
         self.member = Mutex(member)
         let purges = configuration.autopurgeIntervalMilliseconds > 0
         snapshotsToKeep = purges ? configuration.autopurgeSnapRetainCount : nil
+        retention = configuration.retention
         slowSyncMilliseconds = Int64(configuration.fsyncWarningThresholdMilliseconds)
         measured = Mutex(statistics)
         dataArguments = configuration.dataArguments
@@ -206,6 +209,7 @@ final class DiskThreads: Sendable {
     private func freeDiskSpace() -> Bool {
         let hasSpace = snapshots.withLockIfAvailable { store in
             do throws(StorageError) {
+                if try dropRetained(from: &store) { return true }
                 return try store.freeDiskSpace()
             } catch {
                 logger.error("could not free disk space", metadata: ["error": "\(error)"])
@@ -216,6 +220,38 @@ final class DiskThreads: Sendable {
         logger.warning(
             "the disk was full; deleted the replaced.* files and any logs kept for learners")
         return true
+    }
+
+    /// - Returns: whether any files were deleted.
+    private func dropRetained(from store: inout SnapshotStore<PosixFiles>) throws(StorageError)
+        -> Bool
+    {
+        guard let snapshotsToKeep, retention.isEnabled,
+            try store.dropRetained(keeping: snapshotsToKeep)
+        else { return false }
+        reportShortRetention()
+        return true
+    }
+
+    private func reportShortRetention() {
+        guard retentionNotices.withLock({ $0.admits(at: Clock.now.monotonicMilliseconds) }) else {
+            return
+        }
+        logger.warning(
+            "the disk is filling, so less history is kept than autopurge.retainTime or retainBytes asks"
+        )
+    }
+
+    private func purge(_ store: inout SnapshotStore<PosixFiles>, _ driver: ServerDriver)
+        throws(StorageError)
+    {
+        guard let snapshotsToKeep else { return }
+        let conditions = Retention.Conditions(snapshots: store.directory, logs: store.logDirectory)
+        let isShortOfSpace = try store.purge(
+            keeping: snapshotsToKeep,
+            sparingLogAfter: driver.enter { core, _, _ in core.neededLog },
+            freeBytes: conditions.logDisk.free, retaining: (retention, conditions))
+        if isShortOfSpace { reportShortRetention() }
     }
 
     private func reportFailure(_ error: StorageError, _ driver: ServerDriver) {
@@ -291,16 +327,13 @@ final class DiskThreads: Sendable {
                     let taken = Clock.now.monotonicMilliseconds - start
                     self.measured.withLock { $0.snapshotTimes.add(taken) }
                     self.logger.debug("snapshot written", metadata: ["zxid": "\(snapshot.zxid)"])
-                    if let keeping = self.snapshotsToKeep, !isCancelled() {
-                        try store.purge(
-                            keeping: keeping,
-                            sparingLogAfter: driver.enter { core, _, _ in core.neededLog },
-                            freeBytes: Files.space(at: store.logDirectory)?.free ?? 0)
-                    }
+                    if !isCancelled() { try self.purge(&store, driver) }
                 } catch {
                     if isCancelled() { return self.logger.info("snapshot cancelled") }
                     self.measured.withLock { $0.snapshotErrors += 1 }
                     self.logger.error("snapshot failed", metadata: ["error": "\(error)"])
+                    // Only a snapshot that succeeds is followed by a purge, so make room for the next.
+                    if error.isOutOfSpace { _ = try? self.dropRetained(from: &store) }
                 }
             }
             driver.enter { core, effects, now in

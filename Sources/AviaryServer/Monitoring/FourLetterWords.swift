@@ -15,8 +15,6 @@ import Zab
 final class FourLetterWords: Sendable {
     private let whitelist: FourLetterWordWhitelist
     let monitor: Monitor
-    /// How many `SnapshotSender`s are running.
-    let snapshotTransfers = Mutex(0)
     /// Builds long listings one at a time, to bound their memory.
     private let lists: DispatchQueue
     private var driver: ServerDriver { monitor.driver }

@@ -38,13 +38,13 @@ extension Monitor {
 
     /// Writes an operation that is not a transaction to the audit log.
     package func audit(
-        _ operation: AuditEntry.Operation, of session: SessionID = .none, by caller: Caller,
-        isSuccess: Bool
+        _ operation: AuditEntry.Operation, path: ByteString? = nil, of session: SessionID = .none,
+        by caller: Caller, isSuccess: Bool
     ) {
         let identities = read { $0.auditIdentities(caller.identities) }
         driver.auditLog?.write(
             AuditEntry(
-                operation: operation, path: nil, session: session, identities: identities,
+                operation: operation, path: path, session: session, identities: identities,
                 host: caller.remote.host, isSuccess: isSuccess), for: driver)
     }
 

@@ -11,6 +11,7 @@ package final class Monitor: Sendable {
     let driver: ServerDriver
     package let configuration: ConfigurationText
     let loadRecorder: LoadRecorder
+    let feed = ChangeFeed()
     let reloadedSettings: Mutex<ServerConfiguration>
     private let startedAt: Int64
     private let history = Mutex(MetricHistory())
@@ -99,6 +100,6 @@ package final class Monitor: Sendable {
                     "aviary_leader", .gauge, "1 on the leader, 0 on other members.",
                     [([], status.leads ? 1 : 0)]))
         }
-        return families + configuration.diskFamilies + ProcessFigures.families
+        return families + feed.families + configuration.diskFamilies + ProcessFigures.families
     }
 }

@@ -35,6 +35,8 @@ struct Ledger {
 
     func wasProposed(_ hash: UInt64) -> Bool { proposed[hash] != nil }
 
+    func proposedPlace(of bytes: ByteBuffer) -> Place? { proposed[Fingerprint.of(bytes)] }
+
     mutating func propose(_ zxid: Zxid, _ bytes: ByteBuffer, after previous: Place) {
         let hash = Fingerprint.of(bytes)
         proposed[hash] = add(zxid, hash, bytes, after: previous)

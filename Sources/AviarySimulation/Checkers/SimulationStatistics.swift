@@ -94,6 +94,12 @@ package struct SimulationStatistics: Hashable, Sendable {
         case connectionsHeld
         case requestsResubmitted
 
+        // The change feed.
+        case transactionsStreamed
+        case copiesCompared
+        /// Cursors that had expired or diverged.
+        case cursorsRefused
+
         package var name: String { "\(self)" }
 
         /// The name as lowercase words, such as `sessions made` for `sessionsMade`.

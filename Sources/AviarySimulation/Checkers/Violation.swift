@@ -56,6 +56,8 @@ package struct Violation: Hashable, Sendable {
         case expiredOnlyIfSilent = "ExpiredOnlyIfSilent"
         case readOnlyChangesNothing = "ReadOnlyChangesNothing"
         case refusedOnlyIfEnded = "RefusedOnlyIfEnded"
+        /// A stream of the change feed delivers the committed history without a gap, or an error.
+        case feedIsHistory = "FeedIsHistory"
 
         // During faults.
         case minorityStopsServing = "MinorityStopsServing"

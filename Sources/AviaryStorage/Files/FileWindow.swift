@@ -11,10 +11,17 @@ struct FileWindow: Sendable {
     /// The decompressed content of a compressed file; offsets and `size` then refer to it.
     private let content: DecompressedSnapshot?
 
-    private static let usualByteCount = 1 << 20
+    /// How much is read at a time, unless one record is longer.
+    private let readByteCount: Int
 
-    init(name: String, size: Int, content: DecompressedSnapshot? = nil) {
+    static let usualByteCount = 1 << 20
+
+    init(
+        name: String, size: Int, content: DecompressedSnapshot? = nil,
+        readByteCount: Int = usualByteCount
+    ) {
         self.name = name
+        self.readByteCount = readByteCount
         self.size = content?.count ?? size
         self.content = content
     }
@@ -29,7 +36,7 @@ struct FileWindow: Sendable {
     ) throws(StorageError) -> Bool {
         if offset >= start && count <= end - offset { return true }
         guard count <= size - offset else { return false }
-        let wanted = min(max(count, Self.usualByteCount), size - offset)
+        let wanted = min(max(count, readByteCount), size - offset)
         if let content {
             bytes = content.read(at: offset, count: wanted)
         } else {

@@ -2,7 +2,7 @@ package import AviaryWire
 import NIOCore
 
 extension LogHistory {
-    /// Reads one batch for a learner, from the last entry at or before the start of a range.
+    /// Reads one batch for a learner or a stream, from the last entry at or before the start of a range.
     ///
     /// Finding that entry and checking the range can mean reading gigabytes. A scan therefore runs
     /// in bounded steps, between which its caller can report progress, serve other learners or
@@ -14,6 +14,7 @@ extension LogHistory {
         private let last: Zxid
         private let batchBytes: Int
         private let limitBytes: Int?
+        private let mayLackEnds: Bool
         /// The log being read, and those after it.
         private var logs: ArraySlice<LogFile>
         /// Nil until the current log's header has been checked.
@@ -26,26 +27,43 @@ extension LogHistory {
         private var skippedBytes = 0
         private var isBroken = false
 
+        /// A stream at the end of the log needs only a few entries at a time.
+        private static let tailReadByteCount = 32 << 10
+
         /// - Precondition: the end of the range is durable.
         /// - Parameters:
         ///   - batchBytes: the batch ends as soon as the entries after its first reach this size.
         ///   - limitBytes: the maximum size of all entries in the range. If nil, entries after the
         ///     batch are not checked.
+        ///   - mayLackEnds: the log may begin after the range does, and the range may end at the
+        ///     start of an epoch. The caller then checks that nothing is missing at either end.
         package init<Files: FileSystem & ~Copyable>(
             _ range: ClosedRange<Zxid>, batchBytes: Int, limitBytes: Int?,
-            resumingAt position: Position?, in files: borrowing Files
+            resumingAt position: Position?, mayLackEnds: Bool = false, in files: borrowing Files
         ) throws(StorageError) {
             precondition(batchBytes > 0, "each step makes progress")
             first = range.lowerBound
             last = range.upperBound
             self.batchBytes = batchBytes
             self.limitBytes = limitBytes
-            let all = try LogFile.settled(in: files)
-            logs = all.dropFirst(all.lastIndex { $0.zxid <= range.lowerBound } ?? all.count)
-            if let position, position.zxid == first, let log = logs.first, log.name == position.file
+            self.mayLackEnds = mayLackEnds
+            let all = try LogFile.settled(in: files).prefix { $0.zxid <= range.upperBound }
+            let start = all.lastIndex { $0.zxid <= range.lowerBound }
+            logs = all.dropFirst(start ?? (mayLackEnds ? 0 : all.count))
+            if let position, position.zxid == first, let log = logs.first,
+                log.name == position.file.name
             {
                 reader = LogReader(log, at: position.offset)
             }
+        }
+
+        /// Reads on in one file, up to the size that it had when it was listed.
+        init(continuing position: Position, through last: Zxid, batchBytes: Int) {
+            (first, self.last, self.batchBytes) = (position.zxid, last, batchBytes)
+            (limitBytes, mayLackEnds) = (nil, false)
+            logs = [position.file]
+            reader = LogReader(
+                position.file, at: position.offset, readByteCount: Self.tailReadByteCount)
         }
 
         /// Reads at most the batch, and about `batchBytes` of other entries.
@@ -55,7 +73,9 @@ extension LogHistory {
             var scan = self
             scan.skippedBytes = 0
             while !scan.isFinished {
-                guard let log = scan.logs.first else { return .finished(nil) }
+                guard let log = scan.logs.first else {
+                    return .finished(endsWithEpoch ? scan.batch : nil)
+                }
                 guard scan.skippedBytes < batchBytes else { return .unfinished(scan) }
                 do throws(StorageError) {
                     try scan.readEntry(of: log, files)
@@ -68,6 +88,8 @@ extension LogHistory {
             }
             return .finished(scan.isBroken ? nil : scan.batch)
         }
+
+        private var endsWithEpoch: Bool { mayLackEnds && last.beginsEpoch }
 
         private var isFinished: Bool {
             isBroken || reached == last || limitBytes == nil && byteCounts.rest >= batchBytes
@@ -84,7 +106,8 @@ extension LogHistory {
             guard let zxid = try reader.nextZxid(files, decodingAfter: first) else {
                 return logs.removeFirst(1)
             }
-            take(reader.payload, at: Position(zxid: zxid, file: log.name, offset: offset))
+            if zxid > last, endsWithEpoch { return logs.removeAll() }
+            take(reader.payload, at: Position(zxid: zxid, file: log, offset: offset))
             self.reader = reader
         }
 
@@ -94,7 +117,7 @@ extension LogHistory {
                 skippedBytes += payload.readableBytes
                 return
             }
-            guard zxid <= first || zxid <= last && reached.map(zxid.follows) == true else {
+            guard zxid <= first || zxid <= last && reached.map(zxid.follows) ?? mayLackEnds else {
                 isBroken = true
                 return
             }

@@ -24,7 +24,7 @@ package enum LogHistory {
     /// log is truncated or replaced.
     package struct Position: Sendable {
         let zxid: Zxid
-        let file: String
+        let file: LogFile
         let offset: Int
     }
 

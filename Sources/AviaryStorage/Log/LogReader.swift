@@ -32,10 +32,13 @@ struct LogReader: Sendable {
     }
 
     /// - Parameter offset: the offset of the first entry to read.
-    init(_ file: LogFile, at offset: Int = LogFormat.headerByteCount) {
+    init(
+        _ file: LogFile, at offset: Int = LogFormat.headerByteCount,
+        readByteCount: Int = FileWindow.usualByteCount
+    ) {
         self.file = file
         self.offset = offset
-        window = FileWindow(name: file.name, size: file.size)
+        window = FileWindow(name: file.name, size: file.size, readByteCount: readByteCount)
     }
 
     /// The last entry's encoded bytes, without its frame.

@@ -23,21 +23,32 @@ package enum SelfContainedMark {
     package static func remark<Files: FileSystem & ~Copyable>(
         in files: borrowing Files
     ) throws(StorageError) -> String? {
-        guard try exists(in: files) else { return nil }
-        let text = String(decoding: try files.read(name, at: 0, count: 1 << 10), as: UTF8.self)
-        return String(text.split(whereSeparator: \.isNewline).dropFirst().first ?? "")
+        try line(1, in: files)
     }
 
-    /// - Throws: `missing` if the files end before the zxid in the marker.
+    /// - Parameter index: from 0.
+    static func line<Files: FileSystem & ~Copyable>(
+        _ index: Int, in files: borrowing Files
+    ) throws(StorageError) -> String? {
+        guard try exists(in: files) else { return nil }
+        let text = String(decoding: try files.read(name, at: 0, count: 1 << 10), as: UTF8.self)
+        return String(text.split(whereSeparator: \.isNewline).dropFirst(index).first ?? "")
+    }
+
+    /// The marked zxid; nil if there is none. Read it before the logs, since a continuous backup
+    /// advances both.
+    package static func end<Files: FileSystem & ~Copyable>(
+        in files: borrowing Files
+    ) throws(StorageError) -> Zxid? {
+        guard let digits = try line(0, in: files)?.dropFirst(lead.count) else { return nil }
+        return Int64(digits.prefix(while: \.isHexDigit), radix: 16).map { Zxid($0) }
+    }
+
+    /// - Throws: `missing` if the files end before the marked zxid.
     package static func check<Files: FileSystem & ~Copyable>(
-        _ last: Zxid, in files: borrowing Files
+        _ last: Zxid, reaches end: Zxid?, in files: borrowing Files
     ) throws(StorageError) {
-        guard let entry = try files.list().first(where: { $0.name == name }) else { return }
-        let bytes = try files.read(name, at: 0, count: min(entry.size, 2 * lead.utf8.count))
-        let digits = String(decoding: bytes, as: UTF8.self).dropFirst(lead.count)
-        guard let end = Int64(digits.prefix(while: \.isHexDigit), radix: 16).map({ Zxid($0) }),
-            last < end
-        else { return }
+        guard let end, last < end else { return }
         throw StorageError(
             .missing,
             "\(files.directory) was written with everything up to \(end), but its files end at \(last); "

@@ -133,6 +133,9 @@ package struct Recovery: Sendable {
     ) throws(StorageError) -> DataTree {
         try checkPlaces(files, logFiles)
         try checkThatNoneIsReplaced(files)
+        // An ensemble member does not check the mark, since it gets missing data from its leader.
+        let checksMark = settings.limit == nil && !settings.keepsOrphans
+        let marked = checksMark ? try SelfContainedMark.end(in: files) : nil
         var candidates = SnapshotFile.sorted(try files.list())
         let logs = LogFile.sorted(try logFiles.list())
         let before = self
@@ -154,10 +157,7 @@ package struct Recovery: Sendable {
         snapshotTime = loaded - began
         logTime = settings.clock() - loaded
         try checkThatNothingIsMissed(tree.lastProcessedZxid, files)
-        // An ensemble member skips this check, since it gets missing data from its leader.
-        if settings.limit == nil && !settings.keepsOrphans {
-            try SelfContainedMark.check(tree.lastProcessedZxid, in: files)
-        }
+        try SelfContainedMark.check(tree.lastProcessedZxid, reaches: marked, in: files)
         try checkCommitted(tree.lastProcessedZxid, logFiles)
         let isNothing = candidates.isEmpty && tree.lastProcessedZxid == .zero
         isUninitialized = isNothing && !settings.trustsEmptyDatabase

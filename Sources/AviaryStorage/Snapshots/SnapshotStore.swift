@@ -25,6 +25,7 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
         self.compression = compression
     }
 
+    package var directory: String { files.directory }
     package var logDirectory: String { logFiles.directory }
 
     /// Writes a snapshot atomically.
@@ -59,9 +60,13 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
     ///   - needed: the zxid after which a learner still needs the log. Those logs are kept too, as
     ///     long as more space is free than they take, and enough for two more snapshots and logs.
     ///   - freeBytes: the free space on the log's disk.
+    ///   - retention: keeps older snapshots and logs too.
+    /// - Returns: whether history that `retention` asks for was deleted to free space.
+    @discardableResult
     package mutating func purge(
-        keeping count: Int, sparingLogAfter needed: Zxid? = nil, freeBytes: Int = .max
-    ) throws(StorageError) {
+        keeping count: Int, sparingLogAfter needed: Zxid? = nil, freeBytes: Int = .max,
+        retaining retention: (Retention, Retention.Conditions)? = nil
+    ) throws(StorageError) -> Bool {
         precondition(count > 0, "a purge leaves at least one snapshot")
         try ReplacedFiles.purge(&files)
         if logFiles.directory != files.directory { try ReplacedFiles.purge(&logFiles) }
@@ -71,17 +76,32 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
             if whole.contains(snapshot) || isReadable(snapshot) { kept.append(snapshot) }
         }
         whole = kept
-        guard kept.count == count, let oldest = kept.last?.zxid else { return }
+        guard kept.count == count, var oldest = kept.last?.zxid else { return false }
+        let logs = LogFile.sorted(try logFiles.list())
+        var isShortOfSpace = false
+        if let (retention, conditions) = retention, retention.isEnabled {
+            (oldest, isShortOfSpace) = retention.start(
+                among: snapshots, upTo: oldest, logs, conditions, in: logFiles)
+        }
         for snapshot in snapshots where snapshot.zxid < oldest {
             try files.remove(snapshot.name)
         }
-        let logs = LogFile.sorted(try logFiles.list())
         let obsolete = LogFile.before(oldest, in: logs)
         spared = Array(obsolete.dropFirst(LogFile.before(needed ?? oldest, in: logs).count))
         let snapshotBytes = logFiles.directory == files.directory ? kept[0].size : 0
         let reserve = 2 * (snapshotBytes + (logs.map(\.size).max() ?? 0))
         if freeBytes < max(reserve, spared.reduce(0) { $0 + $1.size }) { spared = [] }
         for log in obsolete.dropLast(spared.count) { try logFiles.remove(log.name) }
+        return isShortOfSpace
+    }
+
+    /// Deletes the history that a `Retention` has kept, because the disk is full.
+    ///
+    /// - Returns: whether any files were deleted.
+    package mutating func dropRetained(keeping count: Int) throws(StorageError) -> Bool {
+        let before = try files.list().count + logFiles.list().count
+        try purge(keeping: count)
+        return try files.list().count + logFiles.list().count < before
     }
 
     /// A snapshot that cannot be read counts as corrupt.
@@ -123,6 +143,23 @@ enum SnapshotCheck {
             case .snappy: (0, SnappyStream.magic)
             }
         return try files.read(file.name, at: offset, count: mark.count) == mark
+    }
+
+    /// The digest of the tree at the snapshot's zxid, from the end of the file; nil if it is not there.
+    static func digest<Files: FileSystem & ~Copyable>(
+        of file: SnapshotFile, _ files: borrowing Files
+    ) throws(StorageError) -> UInt64? {
+        let count =
+            SnapshotFormat.digestByteCount + SnapshotFormat.zxidByteCount
+            + 2 * SnapshotFormat.sealByteCount
+        guard file.compression == .none, file.size >= count else { return nil }
+        let bytes = try files.read(file.name, at: file.size - count, count: count)
+        var reader = JuteReader(bytes.raw)
+        guard (try? reader.readLong()) == file.zxid.rawValue,
+            let digest = try? TxnDigest(from: &reader), digest.version == TxnDigest.currentVersion,
+            digest.treeDigest != 0
+        else { return nil }
+        return digest.treeDigest
     }
 
     /// Whether the final checksum matches everything before it. Reads the whole file.

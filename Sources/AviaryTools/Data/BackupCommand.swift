@@ -1,11 +1,13 @@
 import ArgumentParser
 import AviaryClient
 import AviaryCommandLine
+import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
 import AviarySystem
 import AviaryText
 import AviaryWire
+import UnixSignals
 
 package struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -14,6 +16,7 @@ package struct BackupCommand: AsyncParsableCommand {
         usage: """
             aviary backup <zoo.cfg or data-dir> <out> [--log-dir <directory>] [--all] [--json]
             aviary backup <out> --client-dir <directory> [--server <host:port>] [--json]
+            aviary backup --follow <out> [--keep <duration>] [--server <host:port,…>] [--json]
             """,
         discussion: """
             The backup contains every write that its server had acknowledged before the command started; \
@@ -30,7 +33,12 @@ package struct BackupCommand: AsyncParsableCommand {
             With OUT alone, it downloads a snapshot from an Aviary server's TLS client port. That \
             needs the superuser's certificate: in an ensemble from `aviary init`, the client admin.
 
-            With --json there is one object: out, snapshots, logs (name, bytes), epochs, \
+            With --follow, it downloads a snapshot, and then appends each transaction to OUT until it \
+            is stopped. It needs an administrator's certificate or password, continues on another of \
+            the named servers if one fails, and resumes when it is started again. With --json it \
+            prints one object for each event: time, event, message.
+
+            Otherwise, with --json there is one object: out, snapshots, logs (name, bytes), epochs, \
             lastZxid, nodes, ephemerals, containers, ttls, dataBytes, sessions, digest, inSync (null if \
             unknown), lastTime (if a log has it), notes.
 
@@ -38,10 +46,12 @@ package struct BackupCommand: AsyncParsableCommand {
               aviary backup /etc/aviary/zoo.cfg /backup/today
               aviary backup /srv/zk /backup/all --log-dir /srv/zklog --all
               aviary backup /backup/today --client-dir orders/clients/admin
+              aviary backup --follow /backup/orders --keep 7d --client-dir orders/clients/admin
 
             Exit status: 0 the backup is complete and verified; 1 the data is corrupt; 2 wrong \
             usage, the transaction log was not found, no server sent a snapshot, or a file could \
-            not be read or written. Unless it is 0, there is no OUT.
+            not be read or written. Unless it is 0, there is no OUT. With --follow: 0 stopped by a \
+            signal; 2 wrong usage, no permission, or OUT cannot be used.
             """)
 
     @Option(
@@ -56,6 +66,16 @@ package struct BackupCommand: AsyncParsableCommand {
 
     @Flag(help: "Copy every snapshot and log, not only the newest.")
     var all = false
+
+    @Flag(help: "Keep OUT up to date over the network, until stopped.")
+    var follow = false
+
+    @Option(
+        help: ArgumentHelp(
+            "With --follow, how far back a restore can go, as in 12h or 30d. (default: 7d)",
+            valueName: "duration"),
+        transform: Self.retention)
+    var keep: Retention?
 
     @Flag(help: "Print one JSON object.")
     var json = false
@@ -86,7 +106,20 @@ package struct BackupCommand: AsyncParsableCommand {
         "Name what to back up: aviary backup ZOO_CFG OUT, or over the network with TLS: aviary "
         + "backup OUT --client-dir ENSEMBLE/clients/admin."
 
+    private static let defaultRetention = Retention(milliseconds: 7 * 86_400_000)
+
+    private static func retention(_ text: String) throws -> Retention {
+        guard text.last?.isLetter == true, let milliseconds = IntervalText.milliseconds(of: text),
+            milliseconds > 0
+        else { throw ValidationError("write a whole number with s, m, h or d, as in 7d") }
+        return Retention(milliseconds: milliseconds)
+    }
+
     func validate() throws {
+        if keep != nil, !follow { throw ValidationError("--keep needs --follow.") }
+        if follow, source != nil {
+            throw ValidationError("--follow works over the network; name only OUT, and --server.")
+        }
         if paths.count > (dataDir == nil ? 2 : 1) { throw ValidationError(Self.sourceAdvice) }
         if source == nil, FileKind(out) == .file {
             throw ValidationError(
@@ -101,6 +134,7 @@ package struct BackupCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        if follow { return try await runUntilStopped() }
         if let found = NewDirectory.whatIsIn(out) {
             throw ToolExit.unusable("\(out) is not empty (\(found)); name a new directory")
         }
@@ -131,6 +165,25 @@ package struct BackupCommand: AsyncParsableCommand {
         try output.finish()
     }
 
+    private func runUntilStopped() async throws {
+        let follower = try FeedFollower(connection, FeedQuery(backup: true))
+        let signals = await UnixSignalsSequence(trapping: .sigint, .sigterm)
+        let (out, keep, json) = (out, keep ?? Self.defaultRetention, json)
+        do {
+            try await withThrowingTaskGroup { group in
+                group.addTask { for await _ in signals { break } }
+                group.addTask {
+                    try await ContinuousBackup(out, keep: keep, isJSON: json).run(follower)
+                }
+                while try await group.next() != nil { group.cancelAll() }
+            }
+        } catch let error as FeedError {
+            throw ToolExit.unusable(error.message)
+        } catch let error as StorageError {
+            throw ToolExit.unusable(error.message)
+        }
+    }
+
     private func copy(
         _ directories: ServerDirectories, _ state: BackupFreshness.State, to target: NewDirectory
     ) throws(StorageError) -> Result {
@@ -143,10 +196,11 @@ package struct BackupCommand: AsyncParsableCommand {
         settings.includesAll = all
         var backup = Backup(settings)
         var copy = try create(target)
+        let marked = try SelfContainedMark.end(in: files)
         let tree = try backup.make(of: files, logs: logs, to: &copy) {
             Clock.sleep(milliseconds: 50)
         }
-        try SelfContainedMark.check(tree.lastProcessedZxid, in: files)
+        try SelfContainedMark.check(tree.lastProcessedZxid, reaches: marked, in: files)
         try SelfContainedMark.write(upTo: tree.lastProcessedZxid, remark: state.rawValue, in: &copy)
         var names = backup.epochs
         if let members = try FormerMembersFile(in: directories.outerDataDir).latest(with: files) {

@@ -57,7 +57,7 @@ struct LogPrinter {
         case .check(let path, let version): return [path.shown, "version \(version)"]
         case .multi(let parts):
             let count = Words.count(parts.count, "operation")
-            return isRefused(parts) ? [count, output.bad("refused")] : [count]
+            return txn.isRefused ? [count, output.bad("refused")] : [count]
         case .error(let code): return ["code \(code)"]
         }
     }
@@ -67,9 +67,6 @@ struct LogPrinter {
         return [Words.dataLength(bytes), Words.data(bytes)]
     }
 
-    /// Whether a multi failed: if any part is an error, no part was applied.
-    private func isRefused(_ parts: [Txn.Part]) -> Bool { parts.contains { $0.type == .error } }
-
     // MARK: JSON
 
     private func write(_ record: LogRecord, to json: inout JSONWriter) {
@@ -77,51 +74,9 @@ struct LogPrinter {
         json.beginObject()
         json.add("file", record.file)
         json.add("offset", record.offset)
-        json.add("zxid", header.zxid)
-        json.add("time", Timestamp(milliseconds: header.time).text)
-        json.add("timeMilliseconds", header.time)
-        json.add("session", header.session)
-        json.add("cxid", header.cxid)
-        write(header.type, record.entry.txn, to: &json)
+        json.add(header, time: Timestamp(milliseconds: header.time).text)
+        json.add(header.type, record.entry.txn, withData: withData)
         if let digest = record.entry.digest { json.add("digest", hexadecimal: digest.treeDigest) }
         json.endObject()
-    }
-
-    private func write(_ type: OpCode, _ txn: Txn, to json: inout JSONWriter) {
-        json.add("type", "\(type)")
-        switch txn {
-        case .createSession(let timeout): json.add("timeoutMilliseconds", timeout)
-        case .closeSession(let paths):
-            if let paths { json.add("ephemerals", paths.map(\.description)) }
-        case .create(let create):
-            json.add("path", create.path)
-            json.add(data: create.data, withBytes: withData)
-            json.add("acl", create.acl)
-            json.add("ephemeral", create.isEphemeral)
-            if let version = create.parentCVersion { json.add("parentCversion", version) }
-            if type == .createTTL { json.add("ttlMilliseconds", create.ttlMilliseconds) }
-        case .delete(let path): json.add("path", path)
-        case .setData(let path, let data, let version):
-            json.add("path", path)
-            json.add(data: data, withBytes: withData)
-            json.add("version", version)
-        case .setACL(let path, let acl, let version):
-            json.add("path", path)
-            json.add("acl", acl)
-            json.add("version", version)
-        case .check(let path, let version):
-            json.add("path", path)
-            json.add("version", version)
-        case .multi(let parts):
-            json.add("refused", isRefused(parts))
-            json.beginArray("operations")
-            for part in parts {
-                json.beginObject()
-                write(part.type, part.txn, to: &json)
-                json.endObject()
-            }
-            json.endArray()
-        case .error(let code): json.add("error", code)
-        }
     }
 }

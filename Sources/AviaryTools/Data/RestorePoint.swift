@@ -58,7 +58,7 @@ struct RestorePoint: ParsableArguments {
         reached last: Zxid, snapshots: borrowing Source, logs: borrowing Source,
         in directory: String
     ) throws(StorageError) {
-        guard (try? SelfContainedMark.check(last, in: snapshots)) != nil else { return }
+        guard last >= (try? SelfContainedMark.end(in: snapshots)) ?? last else { return }
         try BackupFreshness(last: last, snapshots: snapshots, logs: logs)?.warn(
             restoring: toTime?.milliseconds)
         guard let asked = toTime?.milliseconds else { return }

@@ -27,9 +27,10 @@ struct StartupDryRun {
         settings.recovery.historyLimit = 0
         var startup = MemberStartup(settings)
         defer { (member, recovery) = (startup, startup.recovery) }
+        let marked = try SelfContainedMark.end(in: files)
         let tree = try startup.dryRun(snapshots: files, logs: logs)
         if let repair = startup.repair { throw repair.cause }
-        try SelfContainedMark.check(tree.lastProcessedZxid, in: files)
+        try SelfContainedMark.check(tree.lastProcessedZxid, reaches: marked, in: files)
         return tree
     }
 

@@ -27,6 +27,11 @@ package enum Txn: Hashable, Sendable {
             self.txn = txn
         }
     }
+
+    /// Whether this is a multi that failed: if any part is an error, no part was applied.
+    package var isRefused: Bool {
+        if case .multi(let parts) = self { parts.contains { $0.type == .error } } else { false }
+    }
 }
 
 package struct CreateTxn: Hashable, Sendable {

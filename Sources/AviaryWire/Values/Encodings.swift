@@ -4,14 +4,14 @@ package enum Base64 {
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
 
     package static func encode(_ bytes: [UInt8]) -> ByteString {
-        var text: [UInt8] = []
-        for start in stride(from: 0, to: bytes.count, by: 3) {
-            let group = bytes[start..<min(start + 3, bytes.count)]
-            let word = group.reduce(0) { $0 << 8 | Int($1) } << (8 * (3 - group.count))
-            for index in 0..<4 {
-                text.append(
-                    index <= group.count
-                        ? alphabet[word >> (18 - 6 * index) & 63] : UInt8(ascii: "="))
+        var text = [UInt8](repeating: UInt8(ascii: "="), count: (bytes.count + 2) / 3 * 4)
+        let alphabet = alphabet
+        for group in 0..<text.count / 4 {
+            let count = min(3, bytes.count - 3 * group)
+            var word = 0
+            for index in 0..<count { word |= Int(bytes[3 * group + index]) << (16 - 8 * index) }
+            for index in 0...count {
+                text[4 * group + index] = alphabet[word >> (18 - 6 * index) & 63]
             }
         }
         return ByteString(text)
@@ -62,5 +62,13 @@ package enum Hexadecimal {
     /// Two digits per byte.
     package static func encode(_ bytes: some Sequence<UInt8>) -> ByteString {
         ByteString(bytes.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] })
+    }
+
+    /// Appends the last `digitCount` digits of a number.
+    package static func append(_ value: UInt64, digitCount: Int, to text: inout [UInt8]) {
+        let digits = digits
+        for place in (0..<digitCount).reversed() {
+            text.append(digits[Int(value >> UInt64(4 * place) & 15)])
+        }
     }
 }

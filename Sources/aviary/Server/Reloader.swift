@@ -27,7 +27,7 @@ struct Reloader: Sendable {
             applyLogLevel(of: configuration)
             let ignored = await server.reload(configuration)
             logger.notice(
-                "SIGHUP: reloaded the tenants and the log level",
+                "SIGHUP: reloaded the tenants, the feed's grants and the log level",
                 metadata: ["level": "\(level.value)"])
             if ignored.isEmpty { return }
             logger.warning(

@@ -1,0 +1,59 @@
+import AviaryCore
+import AviaryStorage
+import AviarySystem
+import Dispatch
+import Synchronization
+
+/// What the streams of one server share. Nothing runs while there is no stream.
+final class ChangeFeed: Sendable {
+    /// The kinds of slot, each with its own limit, so that readers cannot keep a backup out.
+    enum Slot: Sendable {
+        case changes
+        case backup
+        /// A tree that is being sent, which keeps an old version of it in memory.
+        case tree
+
+        var limit: Int {
+            switch self {
+            case .changes: 16
+            case .backup: 4
+            case .tree: 2
+            }
+        }
+    }
+
+    /// Streams take turns here. Learners read the log on another thread, so they never wait for a stream.
+    let queue = DispatchQueue(label: "aviary.feed")
+    private let counts = Mutex<[Slot: Int]>([:])
+    /// A continuous backup has confirmed that it has every transaction up to this time; 0 if none has.
+    private let backupMilliseconds = Atomic<Int64>(0)
+
+    /// - Returns: false if the limit is reached.
+    func take(_ slot: Slot) -> Bool {
+        counts.withLock { counts in
+            guard counts[slot, default: 0] < slot.limit else { return false }
+            counts[slot, default: 0] += 1
+            return true
+        }
+    }
+
+    func release(_ slot: Slot) { counts.withLock { $0[slot, default: 0] -= 1 } }
+
+    func noteBackup(upTo milliseconds: Int64) {
+        backupMilliseconds.max(min(milliseconds, Clock.wallMilliseconds), ordering: .relaxed)
+    }
+
+    var families: [PrometheusText.Family] {
+        let streams = counts.withLock { $0[.changes, default: 0] }
+        return [
+            PrometheusText.Family(
+                "aviary_change_streams", .gauge,
+                "The open streams of the change feed; the limit is \(Slot.changes.limit).",
+                [([], Double(streams))]),
+            PrometheusText.Family(
+                "aviary_backup_timestamp_seconds", .gauge,
+                "A continuous backup from this server has synced all writes up to this time; 0 if there was none.",
+                [([], Double(backupMilliseconds.load(ordering: .relaxed)) / 1000)]),
+        ]
+    }
+}

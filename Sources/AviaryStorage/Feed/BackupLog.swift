@@ -1,0 +1,154 @@
+import AviaryCore
+package import AviaryWire
+package import NIOCore
+
+/// Appends a stream's transactions to a continuous backup, which is an ordinary data directory.
+///
+/// The `SelfContainedMark` is the commit record: it is written after the log is synced, and its third
+/// line is the cursor. Anything unreadable after the marked transaction is an interrupted write.
+package struct BackupLog<Files: FileSystem & ~Copyable>: ~Copyable {
+    private var log: TransactionLog<Files>
+    /// The position after everything that was appended.
+    package private(set) var cursor: FeedCursor
+    /// The bytes appended since the last `commit`.
+    package private(set) var pendingBytes = 0
+
+    /// The last transaction, or the zxid of the snapshot if none follows it.
+    package var lastZxid: Zxid { log.lastZxid }
+
+    /// The cursor in a directory's mark; nil if the directory is not a continuous backup.
+    package static func cursor(in files: borrowing Files) throws(StorageError) -> FeedCursor? {
+        try SelfContainedMark.line(2, in: files).flatMap { FeedCursor($0) }
+    }
+
+    /// Turns a directory with one snapshot, of the tree at the cursor, into a continuous backup.
+    package static func begin(
+        at cursor: FeedCursor, remark: String, in files: inout Files
+    ) throws(StorageError) {
+        try SelfContainedMark.write(upTo: cursor.zxid, remark: "\(remark)\n\(cursor)", in: &files)
+    }
+
+    /// Resumes after the last intact entry, and removes what a crash has left behind it.
+    ///
+    /// - Throws: `missing` if the files end before the mark.
+    package init(resuming files: consuming Files, from marked: FeedCursor) throws(StorageError) {
+        let promised = try SelfContainedMark.end(in: files)
+        let last = try Self.cutTail(after: promised ?? .zero, in: &files)
+        let reached = max(
+            last?.header.zxid ?? .none, try SnapshotFile.all(in: files).last?.zxid ?? .none)
+        try SelfContainedMark.check(reached, reaches: promised, in: files)
+        for entry in try files.list() where SnapshotFile(unfinished: entry) != nil {
+            try files.remove(entry.name)
+        }
+        cursor = marked
+        if let last, last.header.zxid > marked.zxid {
+            cursor = FeedCursor(
+                history: marked.history, zxid: last.header.zxid, digest: last.treeDigest)
+        }
+        log = TransactionLog(
+            files: files, preallocateBytes: 0, sizeLimitBytes: 0, lastZxid: reached)
+    }
+
+    /// - Returns: the last intact entry. Nothing is cut if that is before `promised`.
+    private static func cutTail(
+        after promised: Zxid, in files: inout Files
+    ) throws(StorageError) -> LogEntry? {
+        for file in LogFile.sorted(try files.list()).reversed() {
+            var reader = LogReader(file)
+            var (last, end): (LogEntry?, Int) = (nil, 0)
+            do throws(StorageError) {
+                let hasHeader = try reader.checkHeader(files)
+                while hasHeader, case .entry(let entry) = try reader.next(files) {
+                    (last, end) = (entry, reader.offset)
+                }
+            } catch {
+                if error.code != .corrupt { throw error }
+            }
+            if last?.header.zxid ?? .none < promised, file.zxid <= promised { return last }
+            guard let last else {
+                try files.removeDurably([file.name])
+                continue
+            }
+            try files.truncate(file.name, to: end)
+            try files.sync(file.name)
+            try files.close(file.name)
+            return last
+        }
+        return nil
+    }
+
+    /// Appends a piece of the type `entries`.
+    ///
+    /// - Returns: false, with nothing appended, unless its entries continue the backup up to `next`.
+    package mutating func append(_ piece: ByteBuffer, upTo next: FeedCursor) -> Bool {
+        var (rest, last) = (piece, cursor.zxid)
+        var entries: [LoggedEntry] = []
+        while rest.readableBytes > 0 {
+            guard let count = rest.readInteger(as: Int32.self),
+                let payload = rest.readSlice(length: Int(count))
+            else { return false }
+            var reader = JuteReader(payload.readableBytesSpan)
+            guard let zxid = try? LogEntry(from: &reader).header.zxid, zxid > last,
+                zxid.follows(last)
+            else { return false }
+            entries.append(LoggedEntry(zxid: zxid, payload: payload))
+            last = zxid
+        }
+        guard last == next.zxid else { return false }
+        for entry in entries {
+            log.append(zxid: entry.zxid, payload: entry.payload.readableBytesSpan)
+        }
+        cursor = next
+        pendingBytes += piece.readableBytes
+        return true
+    }
+
+    /// Takes the cursor of a progress mark, which may have moved on to a new epoch.
+    package mutating func advance(to next: FeedCursor) {
+        if next.zxid == cursor.zxid || next.zxid > cursor.zxid && next.zxid.beginsEpoch {
+            cursor = next
+        }
+    }
+
+    /// Makes everything durable, and advances the mark.
+    package mutating func commit(remark: String) throws(StorageError) {
+        try log.flush()
+        try SelfContainedMark.write(
+            upTo: log.lastZxid, remark: "\(remark)\n\(cursor)", in: &log.files)
+        pendingBytes = 0
+    }
+
+    /// Closes the current log, so that a snapshot can be made of everything so far.
+    package mutating func roll() throws(StorageError) { try log.roll() }
+}
+
+extension SnapshotStore where Files: ~Copyable {
+    /// Writes a snapshot of the tree after a logged transaction, by replaying the logs on the newest
+    /// snapshot. That also proves that the files can be restored.
+    ///
+    /// - Throws: `corrupt` or `missing` if they cannot.
+    package mutating func compact(
+        upTo zxid: Zxid, _ settings: Recovery.Settings
+    ) throws(StorageError) {
+        var settings = settings
+        (settings.limit, settings.keepsOrphans) = (zxid, true)
+        var recovery = Recovery(settings)
+        let tree = try recovery.dryRun(snapshots: files, logs: logFiles)
+        guard tree.lastProcessedZxid == zxid else {
+            throw StorageError(
+                .missing,
+                "the logs in \(files.directory) lead to \(tree.lastProcessedZxid), not to \(zxid)")
+        }
+        if let mismatch = recovery.digests.notes.first { throw StorageError(.corrupt, mismatch) }
+        try write(tree.snapshot)
+    }
+
+    /// The newest snapshot, and the size of the logs that begin after it.
+    package func newest() throws(StorageError) -> (
+        name: String, zxid: Zxid, bytes: Int, logBytes: Int
+    )? {
+        guard let snapshot = try SnapshotFile.all(in: files).last else { return nil }
+        let later = LogFile.sorted(try logFiles.list()).filter { $0.zxid > snapshot.zxid }
+        return (snapshot.name, snapshot.zxid, snapshot.size, later.reduce(0) { $0 + $1.size })
+    }
+}

@@ -1,0 +1,66 @@
+package import AviaryCore
+import AviaryText
+package import AviaryWire
+
+/// A position in the committed history. It is valid on every member.
+package struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
+    /// The history id; 0 if the member had none.
+    package let history: UInt64
+    /// A transaction, or the start of an epoch.
+    package let zxid: Zxid
+    /// A hash of the tree's digest at `zxid`; 0 if that is unknown. The digest itself is a sum over all
+    /// nodes, so two of them would reveal the checksum of a change that the reader may not see.
+    private let fingerprint: UInt32
+
+    private static let prefix = "c1"
+    private static let digitCount = 40
+
+    init(history: UInt64, zxid: Zxid, digest: UInt64?) {
+        self.history = history
+        self.zxid = zxid
+        fingerprint = digest.map(Self.fingerprint) ?? 0
+    }
+
+    /// The position of the source's tree.
+    package init(_ source: FeedSource) {
+        self.init(history: source.history?.value ?? 0, zxid: source.zxid, digest: source.digest)
+    }
+
+    /// Nil unless the text is a whole `description`.
+    package init?(_ text: some StringProtocol) {
+        let digits = text.dropFirst(Self.prefix.count)
+        guard text.hasPrefix(Self.prefix), digits.utf8.count == Self.digitCount,
+            digits.allSatisfy(\.isHexDigit), let history = UInt64(digits.prefix(16), radix: 16),
+            let zxid = Int64(digits.dropFirst(16).prefix(16), radix: 16),
+            let fingerprint = UInt32(digits.suffix(8), radix: 16)
+        else { return nil }
+        (self.history, self.zxid, self.fingerprint) = (history, Zxid(zxid), fingerprint)
+    }
+
+    package var description: String {
+        var text = Array(Self.prefix.utf8)
+        text.reserveCapacity(text.count + Self.digitCount)
+        Hexadecimal.append(history, digitCount: 16, to: &text)
+        Hexadecimal.append(UInt64(zxid.rawValue), digitCount: 16, to: &text)
+        Hexadecimal.append(UInt64(fingerprint), digitCount: 8, to: &text)
+        return String(decoding: text, as: UTF8.self)
+    }
+
+    /// False only if both digests are known, and differ.
+    func agrees(with digest: UInt64?) -> Bool {
+        fingerprint == 0 || digest.map { Self.fingerprint($0) == fingerprint } ?? true
+    }
+
+    private static func fingerprint(_ digest: UInt64) -> UInt32 {
+        var mixed = (digest ^ digest >> 31) &* 0x9e37_79b9_7f4a_7c15
+        mixed = (mixed ^ mixed >> 29) &* 0x9e37_79b9_7f4a_7c15
+        return max(1, UInt32(mixed >> 32))
+    }
+}
+
+extension LogEntry {
+    /// The tree's digest after this transaction, if its leader recorded one that Aviary understands.
+    var treeDigest: UInt64? {
+        digest.flatMap { $0.version == TxnDigest.currentVersion ? $0.treeDigest : nil }
+    }
+}

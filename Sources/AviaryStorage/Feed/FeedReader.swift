@@ -1,0 +1,200 @@
+package import AviaryCore
+package import AviaryWire
+package import NIOCore
+import Zab
+
+/// Reads the committed transactions after a cursor from one member's log. It never skips one.
+///
+/// Each batch begins at an anchor: the last entry at or before the cursor, or the snapshot that the log
+/// continues. The anchor must have the cursor's digest, and every entry must follow the one before it.
+package struct FeedReader: Sendable {
+    package struct Transaction: Sendable {
+        package let entry: LogEntry
+        /// The entry as the log stores it.
+        package let payload: ByteBuffer
+        package let cursor: FeedCursor
+    }
+
+    /// A point of the history, and the tree's digest there if it is known.
+    private typealias Anchor = (zxid: Zxid, digest: UInt64?)
+
+    /// Everything up to here has been returned.
+    package private(set) var cursor: FeedCursor
+    private let batchBytes: Int
+    private var position: LogHistory.Position?
+    /// A search of the log that takes several steps, and the source at its start.
+    private var search: (scan: LogHistory.Scan, source: FeedSource)?
+
+    package init(after cursor: FeedCursor, batchBytes: Int) {
+        self.cursor = cursor
+        self.batchBytes = batchBytes
+    }
+
+    /// Whether everything that the source has applied has been returned.
+    package func isCurrent(with source: FeedSource) -> Bool { cursor.zxid >= source.applied }
+
+    /// Takes one bounded step.
+    ///
+    /// - Parameter source: from the same period of service as in earlier calls.
+    /// - Returns: the next transactions; none if the reader is current, or is still searching.
+    package mutating func next<Files: FileSystem & ~Copyable>(
+        _ source: FeedSource, snapshots: borrowing Files, logs: borrowing Files
+    ) throws(FeedError) -> [Transaction] {
+        guard let history = source.history, ![0, history.value].contains(cursor.history) else {
+            return try read(source, snapshots, logs)
+        }
+        // An ensemble draws a new id after an Apache leader, so a later id may continue the cursor's history.
+        guard history.epoch > Int64(cursor.zxid.epoch) else { throw foreign }
+        do throws(FeedError) {
+            return try read(source, snapshots, logs)
+        } catch {
+            throw error.kind == .behind ? error : foreign
+        }
+    }
+
+    private mutating func read<Files: FileSystem & ~Copyable>(
+        _ source: FeedSource, _ snapshots: borrowing Files, _ logs: borrowing Files
+    ) throws(FeedError) -> [Transaction] {
+        guard cursor.zxid <= source.zxid else {
+            throw FeedError(
+                .behind, "this member is at \(source.zxid), before the cursor at \(cursor.zxid)")
+        }
+        if isCurrent(with: source) {
+            guard cursor.zxid == source.applied || cursor.zxid.beginsEpoch,
+                cursor.agrees(with: source.digest)
+            else { throw diverged }
+            cursor = FeedCursor(source)
+            return []
+        }
+        guard cursor.zxid < source.logged else {
+            throw FeedError(.behind, "this member's disk lags behind the quorum")
+        }
+        let source = search?.source ?? source
+        switch try Self.translatingErrors({ () throws(StorageError) in try scan(source, logs) }) {
+        case .unfinished(let rest):
+            search = (rest, source)
+            return []
+        case .finished(let batch):
+            guard let batch else { throw expired }
+            return try take(batch, source, snapshots)
+        }
+    }
+
+    private mutating func scan<Files: FileSystem & ~Copyable>(
+        _ source: FeedSource, _ logs: borrowing Files
+    ) throws(StorageError) -> LogHistory.Step {
+        if let search = search.take() { return try search.scan.step(in: logs) }
+        let range = (position?.zxid ?? cursor.zxid)...source.logged
+        // Usually the entries are in the same file as the last ones, which saves listing the directory.
+        // If not, or if the file has grown since it was listed, this attempt finds nothing.
+        if let position, !source.logged.beginsEpoch,
+            case .finished(let batch?)? = try? LogHistory.Scan(
+                continuing: position, through: source.logged, batchBytes: batchBytes
+            ).step(in: logs)
+        {
+            return .finished(batch)
+        }
+        return try LogHistory.Scan(
+            range, batchBytes: batchBytes, limitBytes: nil, resumingAt: position,
+            mayLackEnds: true, in: logs
+        ).step(in: logs)
+    }
+
+    private mutating func take<Files: FileSystem & ~Copyable>(
+        _ batch: LogHistory.Batch, _ source: FeedSource, _ snapshots: borrowing Files
+    ) throws(FeedError) -> [Transaction] {
+        var transactions: [Transaction] = []
+        transactions.reserveCapacity(batch.entries.count)
+        for logged in batch.entries {
+            var reader = JuteReader(logged.payload.readableBytesSpan)
+            guard let entry = try? LogEntry(from: &reader) else { throw expired }
+            let cursor = FeedCursor(
+                history: source.history?.value ?? 0, zxid: logged.zxid, digest: entry.treeDigest)
+            transactions.append(Transaction(entry: entry, payload: logged.payload, cursor: cursor))
+        }
+        var anchor: Anchor?
+        if let first = transactions.first, first.cursor.zxid <= cursor.zxid {
+            anchor = (first.cursor.zxid, transactions.removeFirst().entry.treeDigest)
+        }
+        // Without a later entry, the range ends at the start of an epoch.
+        let next = transactions.first?.cursor.zxid ?? source.logged
+        if anchor == nil { anchor = try Self.snapshots(in: snapshots, .zero...cursor.zxid).last }
+        guard var last = anchor, try follows(next, last, source, snapshots) else { throw expired }
+        guard last.zxid == cursor.zxid || cursor.zxid.beginsEpoch, cursor.agrees(with: last.digest)
+        else { throw diverged }
+        for transaction in transactions {
+            guard try follows(transaction.cursor.zxid, last, source, snapshots) else {
+                throw expired
+            }
+            last = (transaction.cursor.zxid, transaction.entry.treeDigest)
+        }
+        cursor =
+            transactions.last?.cursor
+            ?? FeedCursor(history: cursor.history, zxid: next, digest: last.digest)
+        position = batch.end
+        return transactions
+    }
+
+    /// Whether no transaction lies between two points. Across epochs the zxids cannot tell, so the
+    /// lineage must agree, and so must every snapshot in between.
+    private func follows<Files: FileSystem & ~Copyable>(
+        _ next: Zxid, _ last: Anchor, _ source: FeedSource, _ snapshots: borrowing Files
+    ) throws(FeedError) -> Bool {
+        if next.epoch == last.zxid.epoch { return next == last.zxid.next }
+        guard next.counter <= 1, last.zxid >= source.lineage.end(before: next.epoch) else {
+            return false
+        }
+        let between = last.zxid.next...Zxid(epoch: Int64(next.epoch))
+        return try Self.snapshots(in: snapshots, between).allSatisfy {
+            $0.zxid.beginsEpoch && (last.digest == nil || $0.digest ?? last.digest == last.digest)
+        }
+    }
+
+    private static func snapshots<Files: FileSystem & ~Copyable>(
+        in files: borrowing Files, _ range: ClosedRange<Zxid>
+    ) throws(FeedError) -> [Anchor] {
+        try translatingErrors { () throws(StorageError) in
+            var anchors: [Anchor] = []
+            for file in try SnapshotFile.all(in: files) where range.contains(file.zxid) {
+                anchors.append((file.zxid, try SnapshotCheck.digest(of: file, files)))
+            }
+            return anchors
+        }
+    }
+
+    // MARK: Errors
+
+    private static func translatingErrors<Value>(
+        _ body: () throws(StorageError) -> Value
+    ) throws(FeedError) -> Value {
+        do {
+            return try body()
+        } catch {
+            throw FeedError(
+                error.isDamage ? .expired : .behind,
+                "this member cannot read its file \(error.file ?? "list"); check it with aviary data verify"
+            )
+        }
+    }
+
+    private var expired: FeedError {
+        FeedError(
+            .expired,
+            "this member's log no longer has the transactions after \(cursor.zxid); start again without a "
+                + "cursor, and keep more history with autopurge.retainTime")
+    }
+
+    private var diverged: FeedError {
+        FeedError(
+            .diverged,
+            "this member's history does not contain the cursor's transaction \(cursor.zxid); start again "
+                + "without a cursor")
+    }
+
+    private var foreign: FeedError {
+        FeedError(
+            .diverged,
+            "the cursor is from another ensemble, or from before a restore; check the servers, and start "
+                + "again without a cursor")
+    }
+}

@@ -1,0 +1,115 @@
+import AviaryStorage
+import AviarySystem
+import AviaryText
+import AviaryWire
+
+/// The directory of a continuous backup. Its `version-2` has one unbroken history. When that cannot go on,
+/// it moves into a subdirectory, so that no restore can cross a gap unnoticed.
+struct BackupFolder: ~Copyable {
+    /// Why a history was set aside. The raw value begins its directory's name.
+    enum Ending: String {
+        case gap = "before-gap"
+        case damaged
+        /// Never deleted, since it may be the only copy of the data that an ensemble has lost.
+        case diverged
+    }
+
+    let path: String
+    private let lock: DirectoryLock
+
+    var current: String { "\(path)/\(Recovery.versionDirectory)" }
+    /// Where a snapshot is downloaded, until it is verified.
+    var incoming: String { "\(path)/\(Self.incomingName)" }
+
+    private static let incomingName = "incoming"
+
+    /// - Throws: if another backup is running, or the directory holds anything but a continuous backup.
+    init(_ path: String) throws(StorageError) {
+        let files = try PosixFiles(directory: path)
+        let other = (Files.names(in: files.directory) ?? []).first {
+            ![Recovery.versionDirectory, Self.incomingName, "lost+found"].contains($0)
+                && Self.ending(of: $0) == nil
+        }
+        let inner = "\(files.directory)/\(Recovery.versionDirectory)"
+        let isForeign =
+            try Files.exists(inner)
+            ? BackupLog.cursor(in: PosixFiles(reading: inner)) == nil : other != nil
+        if isForeign {
+            throw StorageError(
+                .failed,
+                "\(path) is neither empty nor a continuous backup, or its file self-contained is "
+                    + "damaged; name a new directory")
+        }
+        do throws(StorageError) {
+            lock = try DirectoryLock(files)
+        } catch {
+            guard error.code == .inUse else { throw error }
+            throw StorageError(.inUse, "another backup is writing to \(path)")
+        }
+        self.path = files.directory
+    }
+
+    /// Opens a directory for writing. A backup has every node regardless of its ACL, so only its owner
+    /// may read it.
+    static func open(_ directory: String) throws(StorageError) -> PosixFiles {
+        var files = try PosixFiles(directory: directory)
+        files.creationMode = 0o600
+        return files
+    }
+
+    /// Empties `incoming`.
+    func prepareIncoming() throws(StorageError) -> PosixFiles {
+        try Self.remove(incoming)
+        try attempt("make \(incoming)") { try Files.makeDirectory(incoming, mode: 0o700) }
+        return try Self.open(incoming)
+    }
+
+    /// Makes `incoming` the current history.
+    ///
+    /// - Returns: the directory that the former history has moved to, if there was one.
+    func install(after ending: Ending) throws(StorageError) -> String? {
+        var aside: String?
+        if Files.exists(current) {
+            var time = Clock.wallMilliseconds
+            func name() -> String {
+                "\(path)/\(ending.rawValue)-\(Timestamp(milliseconds: time).forFileNames)"
+            }
+            while Files.exists(name()) { time += 1000 }
+            try attempt("make \(name())") { try Files.makeDirectory(name(), mode: 0o700) }
+            try NewDirectory.syncParent(of: name())
+            try FileText.rename(current, to: "\(name())/\(Recovery.versionDirectory)")
+            aside = name()
+        }
+        try FileText.rename(incoming, to: current)
+        return aside
+    }
+
+    /// Deletes the histories that ended in a gap or in damage before a time. Call only while the current
+    /// history can be restored.
+    ///
+    /// - Returns: their directories.
+    func removeHistories(endedBefore milliseconds: Int64) throws(StorageError) -> [String] {
+        let limit = Timestamp(milliseconds: milliseconds).forFileNames
+        let old = (Files.names(in: path) ?? []).filter { name in
+            Self.ending(of: name).map { $0 != .diverged } == true
+                && name.suffix(limit.count) < limit
+        }.map { "\(path)/\($0)" }
+        for directory in old {
+            try Self.remove("\(directory)/\(Recovery.versionDirectory)")
+            try Self.remove(directory)
+        }
+        return old
+    }
+
+    private static func ending(of name: String) -> Ending? {
+        name.wholeMatch(of: /(.+)-\d{8}T\d{6}Z/).flatMap { Ending(rawValue: String($0.1)) }
+    }
+
+    /// Removes a directory and the files in it, if it exists.
+    private static func remove(_ directory: String) throws(StorageError) {
+        guard let names = Files.names(in: directory) else { return }
+        for path in names.map({ "\(directory)/\($0)" }) + [directory] {
+            try attempt("remove \(path)") { try Files.remove(path) }
+        }
+    }
+}

@@ -1,0 +1,145 @@
+import ArgumentParser
+import AviaryClient
+import AviaryCommandLine
+import AviaryLoad
+import AviaryStorage
+
+/// Receives the messages of the streams that a `FeedFollower` opens.
+protocol FeedConsumer: AnyObject {
+    /// Where the next stream begins; nil to begin with the tree.
+    var cursor: FeedCursor? { get }
+    /// - Returns: false to stop following.
+    func take(_ message: FeedDecoder.Message, from connection: FeedConnection) async throws -> Bool
+    /// Called whenever the consumer has taken all that has arrived, and when a stream has ended.
+    func pause(hasEnded: Bool) throws
+    /// Reports a change of server, or a server's problem.
+    func report(_ event: String, _ text: String)
+}
+
+/// Follows an ensemble's change feed, from whichever of its members can serve the consumer's cursor.
+struct FeedFollower {
+    /// No server has ever answered.
+    struct Unreachable: Error {}
+
+    private enum Outcome {
+        case stopped
+        case interrupted(String, hasServed: Bool)
+        case refused(FeedError, hasServed: Bool)
+    }
+
+    /// If no member serves, the first of these that any has answered is final. Others are retried.
+    private static let finalErrors: [FeedError.Kind] = [
+        .diverged, .expired, .malformed, .forbidden,
+    ]
+    private static let retryInterval = Duration.milliseconds(250)
+
+    private let hosts: [Host]
+    private let transport: Transport
+    private var query: FeedQuery
+
+    /// - Throws: an exit code if the options cannot be used.
+    init(_ connection: AuthenticatedServers, _ query: FeedQuery) throws {
+        let options = try connection.options()
+        self.query = query
+        self.query.auth = options.credentials.first.map {
+            "\($0.scheme):\(String(decoding: $0.credential, as: UTF8.self))"
+        }
+        let tls = try options.encryption.tls()
+        let servers: ConnectString
+        do throws(ClientError) {
+            servers = try ConnectString(options.server)
+            if let tls { transport = try .tls(tls) } else { transport = .tcp }
+        } catch {
+            throw ToolExit.unusable(error.cause)
+        }
+        guard servers.chroot == nil else {
+            throw ToolExit.unusable("a stream has no chroot; name the servers without a path")
+        }
+        hosts = servers.hosts.shuffled()
+    }
+
+    /// Returns when the consumer stops, or the task is cancelled.
+    ///
+    /// - Parameter patience: how long to try before the first stream; nil for no limit.
+    /// - Throws: a `FeedError` that every member in turn has failed to avoid, or the consumer's error.
+    func follow(_ consumer: some FeedConsumer, patience: Duration? = nil) async throws {
+        var deadline = patience.map { ContinuousClock.now + $0 }
+        var reported: [Host: String] = [:]
+        // The errors of the attempts since the last stream that served.
+        var round: [FeedError?] = []
+        var turn = 0
+        while !Task.isCancelled {
+            let host = hosts[turn % hosts.count]
+            turn += 1
+            let outcome = try await stream(from: host, to: consumer)
+            try consumer.pause(hasEnded: true)
+            let (problem, error, hasServed): (String, FeedError?, Bool)
+            switch outcome {
+            case .stopped: return
+            case .interrupted(let text, let served):
+                (problem, error, hasServed) = (text, nil, served)
+            case .refused(let refusal, let served):
+                (problem, error, hasServed) = (refusal.message, refusal, served)
+            }
+            if hasServed { (round, reported, deadline) = ([], [:], nil) }
+            round.append(error)
+            if round.count == hosts.count {
+                for kind in Self.finalErrors {
+                    if let final = round.compactMap(\.self).first(where: { $0.kind == kind }) {
+                        throw final
+                    }
+                }
+            }
+            if reported.updateValue(problem, forKey: host) != problem {
+                consumer.report("retrying", "\(host): \(problem)")
+            }
+            guard round.count == hosts.count else { continue }
+            if let deadline, .now > deadline { throw Unreachable() }
+            round = []
+            try? await Task.sleep(for: Self.retryInterval)
+        }
+    }
+
+    private func stream(from host: Host, to consumer: some FeedConsumer) async throws -> Outcome {
+        var query = query
+        query.after = consumer.cursor?.description
+        var decoder = FeedDecoder()
+        var hasServed = false
+        do {
+            let connection = try await FeedConnection.open(
+                host, over: transport, request: "\(FeedQuery.word) \(jsonLine(query))\n")
+            defer { connection.close() }
+            while !Task.isCancelled {
+                decoder.append(try await connection.read())
+                while let message = try decoder.next() {
+                    if case .error(let error) = message {
+                        return .refused(error, hasServed: hasServed)
+                    }
+                    if !hasServed, message.provesService {
+                        hasServed = true
+                        consumer.report("connected", "following \(host)")
+                    }
+                    guard try await consumer.take(message, from: connection) else {
+                        return .stopped
+                    }
+                }
+                try consumer.pause(hasEnded: false)
+            }
+            return .stopped
+        } catch ConnectionFailure.closed where !hasServed {
+            let advice = "it may need TLS, or run Apache ZooKeeper or an earlier Aviary"
+            return .interrupted("closed the connection; \(advice)", hasServed: false)
+        } catch let failure as ConnectionFailure {
+            return .interrupted(failure.description, hasServed: hasServed)
+        } catch is FeedDecoder.Unreadable {
+            return .interrupted("does not answer with a stream; it may need TLS", hasServed: false)
+        }
+    }
+}
+
+extension FeedDecoder.Message {
+    /// False for a mark that a server sends while it is still looking for the cursor, or waiting.
+    fileprivate var provesService: Bool {
+        if case .progress(_, let mark) = self { mark.timeMilliseconds != nil } else { true }
+    }
+}

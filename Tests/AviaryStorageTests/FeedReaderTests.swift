@@ -1,0 +1,142 @@
+import AviaryWire
+import TestSupport
+import Testing
+
+@testable import AviaryCore
+@testable import AviarySimulation
+@testable import AviaryStorage
+
+/// After a cursor, a reader gets every transaction or an error.
+@Suite(.unit)
+struct FeedReaderTests {
+    private let entries = StoredHistory.threeEpochs(seed: 1)
+
+    @Test(arguments: [1, 200, 1 << 20])
+    func `every cursor is followed by exactly the later transactions`(batchBytes: Int) throws {
+        let member = try StoredHistory(entries, every: 13)
+        for count in 0...entries.count {
+            let read = try member.read(after: member.cursor(after: count), batchBytes: batchBytes)
+            #expect(read == Array(entries[count...]))
+        }
+    }
+
+    @Test func `a reader follows a growing log, and gets nothing that is not applied`() throws {
+        let member = try StoredHistory(entries, every: 13)
+        var reader = FeedReader(after: member.cursor(after: 0), batchBytes: 1 << 20)
+        for count in 1...entries.count {
+            let source = member.source(after: count)
+            let read = try reader.next(source, snapshots: member.files, logs: member.files)
+            #expect(read.map(\.entry) == [entries[count - 1]])
+        }
+    }
+
+    @Test(arguments: [19, 20, 21, 30])
+    func `a log that continues a snapshot serves the snapshot's zxid, and nothing earlier`(
+        start: Int
+    ) throws {
+        let member = try StoredHistory(entries, from: start)
+        #expect(try member.read(after: member.cursor(after: start)) == Array(entries[start...]))
+        for count in 0..<start {
+            #expect(member.refusal(of: member.cursor(after: count)) == .expired)
+        }
+    }
+
+    @Test(arguments: [7, 10, 20], 1...3)
+    func `after a purge a cursor is served whole or has expired`(every: Int, keeping: Int) throws {
+        let member = try StoredHistory(entries, every: every)
+        var store = member.store
+        try store.purge(keeping: keeping)
+        let oldest = try #require(try SnapshotFile.all(in: member.files).first).zxid
+        for count in 0...entries.count {
+            let cursor = member.cursor(after: count)
+            if member.refusal(of: cursor) == .expired {
+                #expect(cursor.zxid < oldest)
+            } else {
+                #expect(try member.read(after: cursor) == Array(entries[count...]))
+            }
+        }
+        #expect(member.refusal(of: member.cursor(after: 0)) == .expired)
+    }
+
+    @Test func `the start of an epoch stands for the last transaction before it`() throws {
+        let member = try StoredHistory(entries)
+        for epoch: Int64 in [3, 4] {
+            let cursor = FeedCursor(member.source(after: 40, enteringEpoch: epoch))
+            #expect(try member.read(after: cursor) == Array(entries[40...]))
+        }
+    }
+
+    @Test func `a member whose last zxid is the start of an epoch serves the entries before it`()
+        throws
+    {
+        let member = try StoredHistory(entries)
+        let start = Zxid(epoch: 4)
+        let source = FeedSource(
+            zxid: start, digest: member.source(after: 40).digest, applied: start, logged: start,
+            history: nil, lineage: Lineage(), servingSince: 0)
+        let read = try member.read(after: member.cursor(after: 35), from: source)
+        #expect(read == Array(entries[35..<40]))
+    }
+
+    @Test(arguments: [true, false])
+    func `a lost end of an epoch is not skipped`(isInLineage: Bool) throws {
+        var member = try StoredHistory(entries, every: 10)
+        var files = member.files
+        try files.remove(FileNames.log(entries[10].header.zxid))
+        if isInLineage {
+            try files.remove(FileNames.snapshot(entries[19].header.zxid))
+            member.lineage.append(Lineage.Epoch(number: 2, nonce: 7, base: entries[19].header.zxid))
+        }
+        for count in 0..<20 { #expect(member.refusal(of: member.cursor(after: count)) == .expired) }
+    }
+
+    @Test func `a cursor of other transactions has diverged`() throws {
+        let other = try StoredHistory(StoredHistory.threeEpochs(seed: 2))
+        let member = try StoredHistory(entries)
+        let count = try #require((25..<40).first { entries[$0 - 1].digest != nil })
+        #expect(member.refusal(of: other.cursor(after: count)) == .diverged)
+        #expect(member.refusal(of: other.cursor(after: 60)) == .diverged)
+        #expect(
+            try StoredHistory(entries, from: 30).refusal(of: other.cursor(after: 30)) == .diverged)
+        let unknown = FeedCursor(history: 0, zxid: entries[19].header.zxid.next, digest: nil)
+        #expect(member.refusal(of: unknown) == .diverged)
+    }
+
+    @Test func `another history id has diverged, unless it was drawn after the cursor`() throws {
+        var member = try StoredHistory(entries, from: 10)
+        member.history = HistoryID(value: 5, epoch: 1)
+        let (purged, early, late) = (
+            member.cursor(after: 5), member.cursor(after: 15), member.cursor(after: 45)
+        )
+        member.history = HistoryID(value: 6, epoch: 2)
+        #expect(
+            [purged, early, late].map { member.refusal(of: $0) } == [.diverged, nil, .diverged])
+        member.history = nil
+        #expect([purged, early, late].map { member.refusal(of: $0) } == [.expired, nil, nil])
+    }
+
+    @Test func `a member that has not applied or logged the next transaction is behind`() throws {
+        let member = try StoredHistory(entries)
+        let cursor = member.cursor(after: 30)
+        #expect(member.refusal(of: cursor, from: member.source(after: 29)) == .behind)
+        let last = member.source()
+        let lagging = FeedSource(
+            zxid: last.zxid, digest: last.digest, applied: last.applied, logged: cursor.zxid,
+            history: nil, lineage: Lineage(), servingSince: 0)
+        #expect(member.refusal(of: cursor, from: lagging) == .behind)
+    }
+
+    @Test func `a cursor survives as text, and no part or extension of it is a cursor`() throws {
+        let cursor = FeedCursor(history: .max, zxid: Zxid(0x1_0000_0002), digest: 77)
+        let text = cursor.description
+        #expect(FeedCursor(text) == cursor)
+        let odd = [
+            text + "0", " " + text, "c1+" + text.dropFirst(3), "c1" + "f" * 40, "c1" + "０" * 40,
+        ]
+        for broken in odd + (0..<text.count).map({ String(text.prefix($0)) }) {
+            #expect(FeedCursor(broken) == nil)
+        }
+    }
+}
+
+private func * (text: String, count: Int) -> String { String(repeating: text, count: count) }

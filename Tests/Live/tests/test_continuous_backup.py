@@ -1,0 +1,222 @@
+"""`aviary backup --follow` keeps a backup that can be restored, whatever happens to the members or to itself."""
+
+import datetime
+import random
+import re
+import shutil
+import threading
+import time
+
+import harness
+from harness import bulk, feed, operations, rawclient, wait_until
+from harness.feed import QUICK_PURGES, SUPER, FeedCase
+from harness.marks import needs_apache, only_aviary
+from harness.steady_writer import SteadyWriter
+
+
+def now():
+    time.sleep(0.01)
+    moment = datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds")
+    time.sleep(0.01)
+    return moment
+
+
+@only_aviary
+class BackupCase(FeedCase):
+    @property
+    def backup(self):
+        return self.folder / "backup"
+
+    def follow(self, servers, *words):
+        return self.spawn("backup", "--follow", self.backup, "--json", "--server", servers.hosts, *SUPER, *words)
+
+    def last_zxid(self, directory=None):
+        return int(self.value("data", "verify", directory or self.backup)["lastZxid"], 16)
+
+    def write(self, server, path):
+        """Creates a node, and waits until the backup has marked it as synced."""
+        client = server.client()
+        zxid = client.create(path, path.encode()).zxid
+        mark = self.backup / "version-2/self-contained"
+        wait_until(lambda: mark.exists() and int(re.search("0x(\\w+)", mark.read_text())[1], 16) >= zxid, 60)
+        client.close_session()
+        return zxid
+
+    def restored(self, *words, source=None, template=None):
+        """A server with the backup's data."""
+        server = harness.Server((harness.SUPER_DIGEST,), template)
+        self.addCleanup(server.stop)
+        if template:
+            shutil.copytree(self.backup / "version-2", server.data / "version-2")
+        else:
+            self.ends(0, "restore", source or self.backup, server.configuration, *words)
+        return server.start()
+
+    def names(self, server):
+        return {path for path in feed.subtree(server, "/") if not path.startswith("/zookeeper")} - {"/"}
+
+
+class Restoring(BackupCase):
+    def test_the_tools_restore_any_moment_while_the_backup_runs(self):
+        server = self.standalone()
+        server.client().create("/first")
+        backup = self.follow(server)
+        backup.wait_for(event="ready")
+        self.write(server, "/second")
+        moment = now()
+        server.client().call(*operations.delete("/second"))
+        self.write(server, "/third")
+        self.assertEqual({"/first", "/second"}, self.names(self.restored("--to-time", moment)))
+        self.ends(0, "backup", "--all", self.backup, "copy")
+        self.assertEqual({"/first", "/third"}, self.names(self.restored(source="copy")))
+        self.ends(0, "data", "restore-subtree", self.backup, "/second", "--to-time", moment,
+                  "--server", server.hosts, *SUPER)
+        self.assertEqual(b"/second", feed.subtree(server, "/second")["/second"]["value"])
+        self.assertEqual(0o700, (self.backup / "version-2").stat().st_mode & 0o777)
+        backup.process.terminate()
+        self.assertEqual(0, backup.process.wait(30))
+
+    @needs_apache
+    def test_apache_starts_on_a_copy(self):
+        server = self.standalone()
+        self.follow(server).wait_for(event="ready")
+        self.write(server, "/logged")
+        self.assertEqual({"/logged"}, self.names(self.restored(template="apache")))
+
+    def test_the_server_exports_how_far_the_backup_is_synced(self):
+        server = self.standalone()
+
+        def synced():
+            return float(re.search(r"\naviary_backup_timestamp_seconds (\S+)", self.http.ask("/metrics")[2])[1])
+
+        self.assertEqual(0, synced())
+        self.follow(server).wait_for(event="ready")
+        zxid = server.client().create("/app").zxid
+        written = time.time()
+        wait_until(lambda: synced() > written)
+        self.assertGreaterEqual(self.last_zxid(), zxid)
+
+    def test_a_directory_with_other_data_is_left_alone(self):
+        server = self.standalone()
+        self.ends(0, "backup", server.configuration, "daily")
+        (self.folder / "other").mkdir()
+        (self.folder / "other/letter").touch()
+        self.follow(server).wait_for(event="ready")
+        for directory in ("daily", "other", server.data, self.backup):
+            self.ends(2, "backup", "--follow", directory, "--server", server.hosts, *SUPER)
+        self.ends(2, "backup", "--follow", "new", "--keep", "7", "--server", server.hosts, *SUPER)
+        self.ends(2, "backup", "--follow", "new", "--server", self.standalone("networkBackup.enabled=false").hosts,
+                  *SUPER)
+
+
+class Gaps(BackupCase):
+    def start_again(self, server, event, prefix, *words):
+        """Returns the directory that the earlier history has moved to."""
+        backup = self.follow(server, *words)
+        backup.wait_for(event=event)
+        backup.wait_for(event="setAside")
+        (aside,) = self.backup.glob(f"{prefix}-*")
+        return aside
+
+    def stopped_backup(self, server):
+        backup = self.follow(server)
+        backup.wait_for(event="ready")
+        self.write(server, "/old")
+        backup.kill()
+
+    def test_a_gap_is_reported_and_its_history_is_kept_for_as_long_as_asked(self):
+        server = self.standalone(QUICK_PURGES)
+        self.stopped_backup(server)
+        client = server.client()
+        while (server.data / "version-2/log.1").exists():
+            bulk.complete(client, [operations.set_data("/old", b"later")] * 100)
+        client.create("/missed")
+        aside = self.start_again(server, "gap", "before-gap", "--keep", "4s")
+        self.assertEqual({"/old"}, self.names(self.restored(source=aside)))
+        first = set(self.backup.glob("version-2/snapshot.*"))
+        wait_until(lambda: client.call(*operations.set_data("/old", b"x")) and not aside.exists()
+                   and not first & set(self.backup.glob("version-2/snapshot.*")), 60, "that old files go")
+        self.write(server, "/new")
+        self.assertEqual({"/old", "/missed", "/new"}, self.names(self.restored()))
+
+    def test_the_history_of_a_replaced_ensemble_is_never_deleted(self):
+        self.stopped_backup(self.standalone())
+        other = self.standalone()
+        bulk.complete(other.client(), [operations.create(f"/new{number}") for number in range(5)])
+        aside = self.start_again(other, "diverged", "diverged", "--keep", "1s")
+        for number in range(4):
+            self.write(other, f"/later{number}")
+        self.assertEqual({"/old"}, self.names(self.restored(source=aside)))
+
+    def test_a_damaged_backup_begins_again(self):
+        server = self.standalone()
+        self.stopped_backup(server)
+        (log,) = self.backup.glob("version-2/log.*")
+        log.write_bytes(log.read_bytes().replace(b"/old", b"/odd"))
+        self.start_again(server, "damaged", "damaged")
+        self.assertEqual({"/old"}, self.names(self.restored()))
+
+
+class Faults(BackupCase):
+    def kill_repeatedly(self, count):
+        members = self.ensemble()
+        chance = random.Random(count)
+        self.follow(members, "--keep", "2s").wait_for(event="ready")
+        writer = SteadyWriter(members.members)
+        with self.writing(writer):
+            last = 0
+            for number in range(count):
+                self.running.kill()
+                self.assertGreaterEqual(zxid := self.last_zxid(), last)
+                last = zxid
+                self.follow(members, "--keep", "2s")
+                time.sleep(chance.uniform(0, 1.3))
+                if number % 10 == 3:
+                    members.restart(members.wait_for_leader())
+        self.write(members.wait_for_leader(), "/last")
+        self.running.kill()
+        self.assertEqual(["version-2"], [entry.name for entry in self.backup.iterdir()])
+        self.assertEqual(set(), writer.missing(self.restored()))
+
+    def follow(self, servers, *words):
+        self.running = super().follow(servers, *words)
+        return self.running
+
+    def test_a_killed_backup_verifies_and_resumes(self):
+        self.kill_repeatedly(6)
+
+    def test_fifty_kills_leave_a_backup_that_verifies(self):
+        self.kill_repeatedly(50)
+
+    def test_the_loss_of_all_members_costs_at_most_two_seconds_of_writes(self):
+        members = self.ensemble()
+        self.follow(members).wait_for(event="ready")
+        client = members[1].client()
+        client.create("/app")
+        acknowledged, began = [], time.monotonic()
+
+        def write():
+            try:
+                while True:
+                    time.sleep(max(0, began + len(acknowledged) * 0.02 - time.monotonic()))
+                    client.socket.sendall(b"".join(client.encode(*operations.set_data("/app", bytes(100)))
+                                                   for _ in range(100)))
+                    acknowledged.append((max(client.receive().zxid for _ in range(100)), time.monotonic()))
+            except (OSError, EOFError, rawclient.Refused):
+                pass
+
+        writer = threading.Thread(target=write)
+        writer.start()
+        wait_until(lambda: len(acknowledged) > 270, 60, "27,000 writes")
+        # The backup gets no chance to sync what it has received.
+        self.running.process.kill()
+        members.kill_all()
+        writer.join()
+        for member in members.members:
+            member.lose_data()
+        last = self.last_zxid()
+        lost = [moment for zxid, moment in acknowledged if zxid > last]
+        print(f"{100 * len(acknowledged) / (acknowledged[-1][1] - began):.0f} writes a second; "
+              f"lost {100 * len(lost)}, of {lost[-1] - lost[0] if lost else 0:.2f} s")
+        self.assertLessEqual(100 * len(lost), 2 * 5000)
+        self.assertEqual({"/app"}, self.names(self.restored("--drop-ephemerals")))
