@@ -43,6 +43,13 @@ struct ShedCommand: Sendable {
         if let key = keys?.first(where: { !["percentage", "session", "host"].contains($0) }) {
             return refusal("Unknown parameter: \(key)")
         }
+        // Nor must a null one, which a script gets for a row of aviary top that has no session.
+        if body.session == nil, keys?.contains("session") == true {
+            return refusal("Session must not be null")
+        }
+        if body.host == nil, keys?.contains("host") == true {
+            return refusal("Host must not be null")
+        }
         if let host = body.host, (try? SocketAddress(ipAddress: host, port: 0)) == nil {
             return refusal("Host must be an IP address")
         }

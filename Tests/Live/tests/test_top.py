@@ -184,7 +184,8 @@ class Members(TopCase):
         bystander, moved = first.client(), f"0x{client.client_id[0]:x}"
         self.assertEqual([401, 403], [self.shed(first, '{"percentage": 100}', login)[0] for login in (None, "bob:x")])
         for body in ("", "{", "{}", '{"percentage": 101}', '{"session": "12"}', '{"host": "localhost"}',
-                     '{"hosts": "127.0.0.9", "percentage": 100}'):
+                     '{"hosts": "127.0.0.9", "percentage": 100}', '{"session": null, "percentage": 100}',
+                     '{"host": null, "percentage": 100}'):
             self.assertEqual(400, self.shed(first, body)[0], body)
         expected = {"connections_shed": 1, "percentage_requested": 100, "command": "shed_connections", "error": None}
         self.assertEqual((200, expected), self.shed(first, json.dumps({"session": moved})))
