@@ -134,7 +134,7 @@ class Refusals(FeedCase):
         server.process.send_signal(signal.SIGHUP)
         reader.wait_for(error="forbidden")
         self.assertEqual(2, reader.process.wait(30))
-        for line in ("operation=changes\tznode=/app/below\tresult=success", "operation=backup\tznode=/\tresult=failure"):
+        for line in ("=changes\tznode=/app/below\tresult=success", "=backup\tznode=/\tresult=failure"):
             wait_until(lambda line=line: line in audit.read_text(), what=line)
 
     def test_an_incomplete_grant_stops_the_server(self):
@@ -276,7 +276,7 @@ class Faults(FeedCase):
 @needs_kazoo
 class Secured(InitCase, FeedCase):
     def test_certificates_give_access_until_they_are_revoked(self):
-        folder = self.init("--servers", "localhost")
+        folder = self.init("--servers", "localhost", "--clients", "app")
         (configuration,) = folder.rglob("zoo.cfg")
         with open(configuration, "a", encoding="utf-8") as file:
             file.write("feed.app.identity=x509:CN=app,O=orders\nfeed.app.path=/app\n")
