@@ -62,10 +62,18 @@ package struct JSONWriter: Sendable {
 
     /// Names the next value.
     package mutating func add(key: String) {
+        beginKey()
+        addString(key)
+        endKey()
+    }
+
+    private mutating func beginKey() {
         if needsComma { bytes.append(UInt8(ascii: ",")) }
         space(breaksLine: true)
-        addString(key)
-        bytes += (layout == .indented ? " : " : ":").utf8
+    }
+
+    private mutating func endKey() {
+        if layout == .indented { bytes += " : ".utf8 } else { bytes.append(UInt8(ascii: ":")) }
         hasKey = true
     }
 
@@ -111,7 +119,14 @@ package struct JSONWriter: Sendable {
     }
 
     private mutating func begin(_ key: StaticString?) {
-        if let key { add(key: key.description) }
+        if let key {
+            // A literal key needs no escapes.
+            beginKey()
+            bytes.append(UInt8(ascii: "\""))
+            key.withUTF8Buffer { unsafe bytes.append(contentsOf: $0) }
+            bytes.append(UInt8(ascii: "\""))
+            endKey()
+        }
         if !hasKey && !bytes.isEmpty {
             if needsComma { bytes.append(UInt8(ascii: ",")) }
             space()

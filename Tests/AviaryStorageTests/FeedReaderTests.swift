@@ -115,6 +115,15 @@ struct FeedReaderTests {
         #expect([purged, early, late].map { member.refusal(of: $0) } == [.expired, nil, nil])
     }
 
+    @Test func `a cursor from before a restore has diverged, even with the same history id`() throws
+    {
+        var member = try StoredHistory(entries, from: 30)
+        member.history = HistoryID(value: 5)
+        member.lineage.append(Lineage.Epoch(number: 2, nonce: 5, base: .zero))
+        #expect(
+            [10, 25].map { member.refusal(of: member.cursor(after: $0)) } == [.diverged, .expired])
+    }
+
     @Test func `a member that has not applied or logged the next transaction is behind`() throws {
         let member = try StoredHistory(entries)
         let cursor = member.cursor(after: 30)

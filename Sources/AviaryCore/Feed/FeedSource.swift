@@ -15,6 +15,8 @@ package struct FeedSource: Sendable {
     package let lineage: Lineage
     /// Identifies the period of service. A member's files are truncated or replaced only between two periods.
     package let servingSince: Int64
+    /// A standalone server is never behind: it has applied all that it ever committed.
+    package var isStandalone = false
 }
 
 extension FeedSource {
@@ -33,5 +35,6 @@ extension FeedSource {
             ? summary.history : HistoryID(value: UInt64(zxid.epoch) + 1, epoch: Int64(zxid.epoch))
         lineage = summary.lineage
         servingSince = core.roleSince
+        isStandalone = !core.isMember
     }
 }

@@ -27,7 +27,7 @@ final class SnapshotSender {
 
     /// Frees the transfer's slot now instead of when the channel has closed, because TLS may wait
     /// several seconds for the peer's close_notify.
-    deinit { words.monitor.feed.release(.tree) }
+    deinit { words.monitor.feed.release(.snapshot) }
 
     /// - Returns: the refusal message; nil if the transfer has started. The channel is closed when
     ///   the transfer ends.
@@ -51,8 +51,9 @@ final class SnapshotSender {
         }
         let snapshot = monitor.read { $0.servesClients && !$0.isReadOnly ? $0.tree.snapshot : nil }
         guard let snapshot else { return "this server has no quorum\n" }
-        guard monitor.feed.take(.tree) else {
-            return "\(ChangeFeed.Slot.tree.limit) backups are already running; try again later\n"
+        guard monitor.feed.take(.snapshot) else {
+            return
+                "\(ChangeFeed.Slot.snapshot.limit) backups are already running; try again later\n"
         }
         monitor.audit(.snapshot, by: caller, isSuccess: true)
         channel.write(ByteBuffer(string: "snapshot \(snapshot.zxid)\n"), promise: nil)

@@ -210,16 +210,17 @@ final class DiskThreads: Sendable {
         let hasSpace = snapshots.withLockIfAvailable { store in
             do throws(StorageError) {
                 if try dropRetained(from: &store) { return true }
-                return try store.freeDiskSpace()
+                guard try store.freeDiskSpace() else { return false }
+                logger.warning(
+                    "the disk was full; deleted the replaced.* files and any logs kept for learners"
+                )
+                return true
             } catch {
                 logger.error("could not free disk space", metadata: ["error": "\(error)"])
                 return false
             }
         }
-        guard hasSpace == true else { return false }
-        logger.warning(
-            "the disk was full; deleted the replaced.* files and any logs kept for learners")
-        return true
+        return hasSpace == true
     }
 
     /// - Returns: whether any files were deleted.
@@ -229,7 +230,9 @@ final class DiskThreads: Sendable {
         guard let snapshotsToKeep, retention.isEnabled,
             try store.dropRetained(keeping: snapshotsToKeep)
         else { return false }
-        reportShortRetention()
+        logger.warning(
+            "the disk was full; deleted the history that autopurge.retainTime or retainBytes had kept"
+        )
         return true
     }
 

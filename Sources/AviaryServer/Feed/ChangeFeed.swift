@@ -10,14 +10,16 @@ final class ChangeFeed: Sendable {
     enum Slot: Sendable {
         case changes
         case backup
-        /// A tree that is being sent, which keeps an old version of it in memory.
-        case tree
+        /// A reader that is being sent the nodes, which keeps an old version of the tree in memory.
+        case listing
+        /// The same for a backup, continuous or not.
+        case snapshot
 
         var limit: Int {
             switch self {
             case .changes: 16
             case .backup: 4
-            case .tree: 2
+            case .listing, .snapshot: 2
             }
         }
     }

@@ -154,14 +154,15 @@ package final class ChangeStream: Sendable {
             }
             state.reviewDue = now.monotonicMilliseconds + Self.reviewMilliseconds
         }
-        let takesTree = state.stream.needsTree && monitor.feed.take(.tree)
-        if takesTree { state.slots.append(.tree) }
+        let format = state.stream.format
+        let tree: ChangeFeed.Slot = format == .backup ? .snapshot : .listing
+        let takesTree = state.stream.needsTree && monitor.feed.take(tree)
+        if takesTree { state.slots.append(tree) }
         defer {
-            if state.slots.last == .tree, !state.stream.holdsTree {
+            if state.slots.last == tree, !state.stream.holdsTree {
                 monitor.feed.release(state.slots.removeLast())
             }
         }
-        let format = state.stream.format
         let (source, walk, hasRoom) = monitor.read {
             (
                 FeedSource($0), takesTree ? SubtreeWalk(format.path, in: $0.tree) : nil,

@@ -13,6 +13,9 @@ package struct BackupLog<Files: FileSystem & ~Copyable>: ~Copyable {
     /// The bytes appended since the last `commit`.
     package private(set) var pendingBytes = 0
 
+    /// The first transaction of the open log; nil if none is open.
+    private var openLog: Zxid?
+
     /// The last transaction, or the zxid of the snapshot if none follows it.
     package var lastZxid: Zxid { log.lastZxid }
 
@@ -98,6 +101,7 @@ package struct BackupLog<Files: FileSystem & ~Copyable>: ~Copyable {
         for entry in entries {
             log.append(zxid: entry.zxid, payload: entry.payload.readableBytesSpan)
         }
+        openLog = openLog ?? entries.first?.zxid
         cursor = next
         pendingBytes += piece.readableBytes
         return true
@@ -111,15 +115,26 @@ package struct BackupLog<Files: FileSystem & ~Copyable>: ~Copyable {
     }
 
     /// Makes everything durable, and advances the mark.
+    ///
+    /// - Throws: `missing` if the open log is gone.
     package mutating func commit(remark: String) throws(StorageError) {
         try log.flush()
+        // Writes to a deleted file would succeed.
+        if let name = openLog.map(FileNames.log),
+            (try? log.files.read(name, at: 0, count: 1)) == nil, try !log.files.contains(name)
+        {
+            throw StorageError(.missing, "\(log.files.directory)/\(name) has been deleted")
+        }
         try SelfContainedMark.write(
             upTo: log.lastZxid, remark: "\(remark)\n\(cursor)", in: &log.files)
         pendingBytes = 0
     }
 
     /// Closes the current log, so that a snapshot can be made of everything so far.
-    package mutating func roll() throws(StorageError) { try log.roll() }
+    package mutating func roll() throws(StorageError) {
+        try log.roll()
+        openLog = nil
+    }
 }
 
 extension SnapshotStore where Files: ~Copyable {
@@ -141,6 +156,15 @@ extension SnapshotStore where Files: ~Copyable {
         }
         if let mismatch = recovery.digests.notes.first { throw StorageError(.corrupt, mismatch) }
         try write(tree.snapshot)
+    }
+
+    /// Removes the log before the oldest snapshot. A purge keeps it, since a server's log may reach past its
+    /// snapshot, but a backup's log is rolled exactly there.
+    package mutating func removeLogsBeforeSnapshots() throws(StorageError) {
+        guard let oldest = try SnapshotFile.all(in: files).first else { return }
+        for log in LogFile.sorted(try logFiles.list()) where log.zxid <= oldest.zxid {
+            try logFiles.remove(log.name)
+        }
     }
 
     /// The newest snapshot, and the size of the logs that begin after it.

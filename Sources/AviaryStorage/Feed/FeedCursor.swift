@@ -12,7 +12,7 @@ package struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     /// nodes, so two of them would reveal the checksum of a change that the reader may not see.
     private let fingerprint: UInt32
 
-    private static let prefix = "c1"
+    private static let prefix = Array("c1".utf8)
     private static let digitCount = 40
 
     init(history: UInt64, zxid: Zxid, digest: UInt64?) {
@@ -27,18 +27,34 @@ package struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Nil unless the text is a whole `description`.
-    package init?(_ text: some StringProtocol) {
+    package init?(_ text: some StringProtocol) { self.init(utf8: Array(text.utf8)) }
+
+    package init?(utf8 text: [UInt8]) {
         let digits = text.dropFirst(Self.prefix.count)
-        guard text.hasPrefix(Self.prefix), digits.utf8.count == Self.digitCount,
-            digits.allSatisfy(\.isHexDigit), let history = UInt64(digits.prefix(16), radix: 16),
-            let zxid = Int64(digits.dropFirst(16).prefix(16), radix: 16),
-            let fingerprint = UInt32(digits.suffix(8), radix: 16)
+        guard text.starts(with: Self.prefix), digits.count == Self.digitCount,
+            let history = Self.number(digits.prefix(16)),
+            let zxid = Self.number(digits.dropFirst(16).prefix(16)).flatMap(Int64.init(exactly:)),
+            let fingerprint = Self.number(digits.suffix(8))
         else { return nil }
-        (self.history, self.zxid, self.fingerprint) = (history, Zxid(zxid), fingerprint)
+        (self.history, self.zxid, self.fingerprint) = (history, Zxid(zxid), UInt32(fingerprint))
+    }
+
+    private static func number(_ digits: ArraySlice<UInt8>) -> UInt64? {
+        var value: UInt64 = 0
+        for digit in digits {
+            switch digit {
+            case UInt8(ascii: "0")...UInt8(ascii: "9"):
+                value = value << 4 | UInt64(digit - UInt8(ascii: "0"))
+            case UInt8(ascii: "a")...UInt8(ascii: "f"):
+                value = value << 4 | UInt64(digit - UInt8(ascii: "a") + 10)
+            default: return nil
+            }
+        }
+        return value
     }
 
     package var description: String {
-        var text = Array(Self.prefix.utf8)
+        var text = Self.prefix
         text.reserveCapacity(text.count + Self.digitCount)
         Hexadecimal.append(history, digitCount: 16, to: &text)
         Hexadecimal.append(UInt64(zxid.rawValue), digitCount: 16, to: &text)

@@ -28,6 +28,10 @@ struct FeedLines: Sendable {
         json.add("acl", acl.withoutHashes)
         json.add("ephemeral", owner != .none)
         if owner != .none { json.add("ephemeralOwner", owner) }
+        if node.stat.owner.isContainer { json.add("container", true) }
+        if owner == .none, let ttl = node.stat.owner.ttlMilliseconds {
+            json.add("ttlMilliseconds", ttl)
+        }
         json.add("version", node.clientStat.version)
         end()
     }

@@ -40,22 +40,31 @@ package struct FeedReader: Sendable {
     package mutating func next<Files: FileSystem & ~Copyable>(
         _ source: FeedSource, snapshots: borrowing Files, logs: borrowing Files
     ) throws(FeedError) -> [Transaction] {
-        guard let history = source.history, ![0, history.value].contains(cursor.history) else {
-            return try read(source, snapshots, logs)
-        }
+        let hasOtherID = source.history.map { ![0, $0.value].contains(cursor.history) } ?? false
         // An ensemble draws a new id after an Apache leader, so a later id may continue the cursor's history.
-        guard history.epoch > Int64(cursor.zxid.epoch) else { throw foreign }
+        if hasOtherID, source.history?.epoch ?? 0 <= Int64(cursor.zxid.epoch) { throw foreign }
         do throws(FeedError) {
             return try read(source, snapshots, logs)
         } catch {
-            throw error.kind == .behind ? error : foreign
+            throw error.kind != .behind && (hasOtherID || predatesHistory(of: source))
+                ? foreign : error
         }
+    }
+
+    /// Whether the source was bootstrapped or restored after the cursor's epoch. Its id may not show that:
+    /// two restores of one tree get the same id.
+    private func predatesHistory(of source: FeedSource) -> Bool {
+        guard let first = source.lineage.epochs.first, first.nonce != 0, first.base <= .zero else {
+            return false
+        }
+        return cursor.zxid > Zxid(epoch: 1) && first.number > Int64(cursor.zxid.epoch)
     }
 
     private mutating func read<Files: FileSystem & ~Copyable>(
         _ source: FeedSource, _ snapshots: borrowing Files, _ logs: borrowing Files
     ) throws(FeedError) -> [Transaction] {
         guard cursor.zxid <= source.zxid else {
+            if source.isStandalone { throw diverged }
             throw FeedError(
                 .behind, "this member is at \(source.zxid), before the cursor at \(cursor.zxid)")
         }

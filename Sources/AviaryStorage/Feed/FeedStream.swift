@@ -112,7 +112,9 @@ package struct FeedStream: Sendable {
     }
 
     private static let noQuorum = FeedError(
-        .behind, "this member has lost its leader; try again, or try another member")
+        .behind,
+        "this server has lost its leader, or its data was restored; try again, or try another member"
+    )
 
     private mutating func list(_ walk: SubtreeWalk, _ cursor: FeedCursor, at now: Now) {
         var walk = walk

@@ -84,12 +84,15 @@ package struct Restoration: Sendable {
     ///
     /// - Parameters:
     ///   - epoch: the new epoch that the tree starts; nil keeps the source's epochs.
+    ///   - historyID: a random number for a history that begins on one member only; nil derives it from the tree.
     /// - Returns: the names of the epoch files that were written.
     package static func write<Source: FileSystem & ~Copyable, Target: FileSystem & ~Copyable>(
-        _ snapshot: TreeSnapshot, epoch: Int64? = nil, epochsFrom source: borrowing Source,
-        to target: inout Target
+        _ snapshot: TreeSnapshot, epoch: Int64? = nil, historyID: UInt64? = nil,
+        epochsFrom source: borrowing Source, to target: inout Target
     ) throws(StorageError) -> [String] {
-        if let epoch { return try write(snapshot, starting: epoch, to: &target) }
+        if let epoch {
+            return try write(snapshot, starting: epoch, historyID: historyID, to: &target)
+        }
         var writer = SnapshotWriter<Target>(file: FileNames.snapshot(snapshot.zxid), .none)
         try writer.write(snapshot, to: &target)
         let epochs = try FileCopy.copyEpochs(from: source, to: &target)
@@ -98,7 +101,8 @@ package struct Restoration: Sendable {
     }
 
     package static func write<Target: FileSystem & ~Copyable>(
-        _ snapshot: TreeSnapshot, starting epoch: Int64, to target: inout Target
+        _ snapshot: TreeSnapshot, starting epoch: Int64, historyID: UInt64? = nil,
+        to target: inout Target
     ) throws(StorageError) -> [String] {
         var writer = SnapshotWriter<Target>(file: FileNames.snapshot(snapshot.zxid), .none)
         try writer.write(snapshot, to: &target)
@@ -107,7 +111,7 @@ package struct Restoration: Sendable {
         // this member. The nonce is derived from the digest, so all members that restore the same
         // tree get the same nonce.
         var summary = LogSummary(last: snapshot.zxid, committed: snapshot.zxid)
-        let nonce = Lineage.Epoch.nonce(snapshot.digest)
+        let nonce = Lineage.Epoch.nonce(historyID ?? snapshot.digest)
         summary.lineage.append(Lineage.Epoch(number: epoch, nonce: nonce, base: .zero))
         try LineageFile.save(summary, in: &target)
         try HistoryFile.save(HistoryID(value: nonce), in: &target)

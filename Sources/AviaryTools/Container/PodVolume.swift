@@ -87,6 +87,8 @@ struct PodVolume {
         let epoch = try target.chooseEpoch(named: nil, empty, empty)
         var tree = DataTree(hashSeed: 1, extendedTypes: false)
         tree.beginEpoch(epoch)
-        _ = try target.write(tree, epoch: epoch, epochsFrom: empty)
+        // An id from the tree would be the same for every new ensemble.
+        _ = try target.write(
+            tree, epoch: epoch, historyID: .random(in: 1...UInt64.max), epochsFrom: empty)
     }
 }

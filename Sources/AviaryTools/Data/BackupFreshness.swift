@@ -20,6 +20,7 @@ struct BackupFreshness {
     private let last: Zxid
     /// Nil if the last transaction is only in a snapshot.
     private let time: Timestamp?
+    private let divergedHistories: [String]
 
     /// Nil if the files are not a backup.
     init?<Source: FileSystem & ~Copyable>(
@@ -28,6 +29,7 @@ struct BackupFreshness {
         guard let remark = try SelfContainedMark.remark(in: snapshots) else { return nil }
         (state, self.last) = (State(rawValue: remark) ?? .unknown, last)
         time = try LogCursor.time(of: last, in: logs)
+        divergedHistories = BackupFolder.diverged(beside: snapshots.directory)
     }
 
     /// Asks the server whose files are about to be copied.
@@ -74,6 +76,11 @@ struct BackupFreshness {
     ///
     /// - Parameter asked: the time to restore, in milliseconds since 1970.
     func warn(restoring asked: Int64? = nil) {
+        for directory in divergedHistories {
+            writeToStandardError(
+                "aviary: warning: the ensemble was restored or replaced while this backup ran; its earlier "
+                    + "data is in \(directory)\n")
+        }
         let isDoubtful = state == .unknown && asked.map { $0 > time?.milliseconds ?? .min } == true
         guard state == .outOfSync || isDoubtful else { return }
         writeToStandardError(

@@ -64,11 +64,13 @@ struct RestoredDirectory {
     ///   into place.
     /// - Returns: the names of the epoch files.
     func write(
-        _ tree: borrowing DataTree, epoch: Int64?, epochsFrom files: borrowing ServerFiles,
+        _ tree: borrowing DataTree, epoch: Int64?, historyID: UInt64? = nil,
+        epochsFrom files: borrowing ServerFiles,
         clearDirectory: () throws(StorageError) -> Void = {}
     ) throws(StorageError) -> [String] {
         try write(tree) { copy throws(StorageError) in
-            try Restoration.write(tree.snapshot, epoch: epoch, epochsFrom: files, to: &copy)
+            try Restoration.write(
+                tree.snapshot, epoch: epoch, historyID: historyID, epochsFrom: files, to: &copy)
         } accept: { _ throws(StorageError) in
             try clearDirectory()
         }

@@ -10,6 +10,8 @@ final class BackupCompaction: Sendable {
     static let minimumSnapshots = 2
     /// Less log than this is not worth a snapshot, however small the tree is.
     private static let minimumLogBytes = 64 << 20
+    /// On a small disk, logs are shorter: only whole logs can be deleted.
+    private static let logsPerDisk = 32
     private static let maximumIntervalMilliseconds: Int64 = 86_400_000
 
     let zxid: Zxid
@@ -18,10 +20,10 @@ final class BackupCompaction: Sendable {
     /// Whether the logs since the last snapshot outweigh it, or that snapshot is too old for the backup to
     /// shrink to `keep` in time.
     static func isDue(
-        logBytes: Int, snapshotBytes: Int, ageMilliseconds: Int64, keep: Retention
+        logBytes: Int, snapshotBytes: Int, ageMilliseconds: Int64, keep: Retention, diskBytes: Int
     ) -> Bool {
         let interval = min(keep.milliseconds / 4, maximumIntervalMilliseconds)
-        return logBytes > max(snapshotBytes, minimumLogBytes)
+        return logBytes > max(snapshotBytes, min(minimumLogBytes, diskBytes / logsPerDisk))
             || logBytes > 0 && ageMilliseconds >= interval
     }
 
@@ -33,9 +35,11 @@ final class BackupCompaction: Sendable {
                 var store = try Self.store(in: directory)
                 try store.compact(upTo: zxid, .tools)
                 Memory.trim()
-                return try store.purge(
+                let isShortOfSpace = try store.purge(
                     keeping: Self.minimumSnapshots,
                     retaining: (keep, .init(snapshots: directory, logs: directory)))
+                try store.removeLogsBeforeSnapshots()
+                return isShortOfSpace
             }
             self.outcome.withLock { $0 = result }
         }

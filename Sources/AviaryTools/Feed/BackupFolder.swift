@@ -25,7 +25,12 @@ struct BackupFolder: ~Copyable {
 
     /// - Throws: if another backup is running, or the directory holds anything but a continuous backup.
     init(_ path: String) throws(StorageError) {
-        let files = try PosixFiles(directory: path)
+        let files: PosixFiles
+        do throws(StorageError) {
+            files = try PosixFiles(directory: path)
+        } catch {
+            throw StorageError(.failed, "cannot write to \(path): \(error.cause ?? error.finding)")
+        }
         let other = (Files.names(in: files.directory) ?? []).first {
             ![Recovery.versionDirectory, Self.incomingName, "lost+found"].contains($0)
                 && Self.ending(of: $0) == nil
@@ -99,6 +104,13 @@ struct BackupFolder: ~Copyable {
             try Self.remove(directory)
         }
         return old
+    }
+
+    /// The diverged histories beside a backup's `version-2`.
+    static func diverged(beside directory: String) -> [String] {
+        let parent = "\(directory)/.."
+        return (Files.names(in: parent) ?? []).filter { ending(of: $0) == .diverged }
+            .compactMap { Files.canonical("\(parent)/\($0)") }
     }
 
     private static func ending(of name: String) -> Ending? {

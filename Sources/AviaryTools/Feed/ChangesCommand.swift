@@ -26,7 +26,8 @@ struct ChangesCommand: AsyncParsableCommand {
 
             Exit status: 0 with --once, all changes were printed; 1 the cursor has expired or \
             diverged, so start again without it; 2 wrong usage, a malformed cursor, no permission, \
-            no server served within the session timeout, or a file could not be read or written.
+            no first stream within the session timeout, or a file could not be read or written. \
+            After a first stream, it waits out any outage.
             """)
 
     @Argument(
@@ -57,7 +58,7 @@ struct ChangesCommand: AsyncParsableCommand {
     func run() async throws {
         let follower = try FeedFollower(connection, FeedQuery(path: top.path.description))
         do {
-            let printer = Printer(after: try cursor(), file: cursorFile, stopsWhenCurrent: once)
+            let printer = try Printer(after: try cursor(), file: cursorFile, stopsWhenCurrent: once)
             try await follower.follow(printer, patience: connection.servers.sessionTimeout.duration)
         } catch let error as FeedError {
             Output().write(error.line)
@@ -67,7 +68,7 @@ struct ChangesCommand: AsyncParsableCommand {
         } catch let error as StorageError {
             throw ToolExit.unusable(error.message)
         } catch is FeedFollower.Unreachable {
-            throw ToolExit.unusable("no server has served the stream; check --server")
+            throw ToolExit.unusable("giving up, since no server has served the stream")
         }
     }
 
@@ -89,7 +90,9 @@ struct ChangesCommand: AsyncParsableCommand {
         private static let saveInterval = Duration.milliseconds(200)
 
         private(set) var cursor: FeedCursor?
-        private let file: String?
+        /// The cursor file's directory, and its name there.
+        private var files: PosixFiles?
+        private let fileName: String
         private let stopsWhenCurrent: Bool
         private let showsProgress = !Descriptor.standardOutput.isTerminal
         private let output = Output()
@@ -97,9 +100,10 @@ struct ChangesCommand: AsyncParsableCommand {
         private var saved: (cursor: FeedCursor?, at: ContinuousClock.Instant)
         private var hasHadProblem = false
 
-        init(after cursor: FeedCursor?, file: String?, stopsWhenCurrent: Bool) {
+        init(after cursor: FeedCursor?, file: String?, stopsWhenCurrent: Bool) throws {
             self.cursor = cursor
-            self.file = file
+            fileName = String(file?.split(separator: "/").last ?? "")
+            if let file { files = try PosixFiles(reading: file.dropLast(fileName.count) + ".") }
             self.stopsWhenCurrent = stopsWhenCurrent
             saved = (cursor, .now - Self.saveInterval)
         }
@@ -107,12 +111,12 @@ struct ChangesCommand: AsyncParsableCommand {
         func take(_ message: FeedDecoder.Message, from connection: FeedConnection) -> Bool {
             switch message {
             case .change(let line, let next):
-                pending += line.readableBytesView
+                pending.append(line.readableBytesSpan)
                 cursor = next ?? cursor
-            case .reset(let line): pending += line.readableBytesView
+            case .reset(let line): pending.append(line.readableBytesSpan)
             case .progress(let line, let mark):
                 let isLast = stopsWhenCurrent && mark.isCurrent
-                if showsProgress || isLast { pending += line.readableBytesView }
+                if showsProgress || isLast { pending.append(line.readableBytesSpan) }
                 cursor = mark.cursor ?? cursor
                 return !isLast
             case .snapshot, .entries, .error: break
@@ -124,10 +128,10 @@ struct ChangesCommand: AsyncParsableCommand {
             output.write(pending)
             pending.removeAll(keepingCapacity: true)
             try output.finish()
-            guard let file, let cursor, cursor != saved.cursor,
+            guard let cursor, cursor != saved.cursor,
                 hasEnded || saved.at + Self.saveInterval <= .now
             else { return }
-            try FileText.replace(file, with: "\(cursor)\n")
+            try files?.replace(fileName, with: "\(cursor)\n")
             saved = (cursor, .now)
         }
 

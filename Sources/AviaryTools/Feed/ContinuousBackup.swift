@@ -127,7 +127,8 @@ final class ContinuousBackup: FeedConsumer {
         let now = Clock.wallMilliseconds
         let isDue = BackupCompaction.isDue(
             logBytes: snapshot.logBytes, snapshotBytes: snapshot.bytes,
-            ageMilliseconds: now - snapshot.milliseconds, keep: keep)
+            ageMilliseconds: now - snapshot.milliseconds, keep: keep,
+            diskBytes: Files.space(at: folder.path)?.size ?? .max)
         guard isDue, compaction == nil, let last = log?.lastZxid else { return }
         try log?.roll()
         compaction = BackupCompaction(of: folder.current, upTo: last, keep: keep)
@@ -160,6 +161,7 @@ final class ContinuousBackup: FeedConsumer {
         {
             return false
         }
+        try store.removeLogsBeforeSnapshots()
         report("diskLow", Self.earlyDeletion)
         return true
     }

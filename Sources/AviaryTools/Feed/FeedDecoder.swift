@@ -59,7 +59,8 @@ struct FeedDecoder {
             if view.starts(with: Self.transactionPrefix) {
                 let digits = view.dropFirst(Self.transactionPrefix.count)
                     .prefix { $0 != UInt8(ascii: "\"") }
-                return .change(line: text, try cursor(String(decoding: digits, as: UTF8.self)))
+                guard let cursor = FeedCursor(utf8: Array(digits)) else { throw Unreadable() }
+                return .change(line: text, cursor)
             }
             guard let line = try? JSONDecoder().decode(Line.self, from: Data(view)) else {
                 throw Unreadable()

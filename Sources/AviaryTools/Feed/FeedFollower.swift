@@ -64,7 +64,7 @@ struct FeedFollower {
     /// - Throws: a `FeedError` that every member in turn has failed to avoid, or the consumer's error.
     func follow(_ consumer: some FeedConsumer, patience: Duration? = nil) async throws {
         var deadline = patience.map { ContinuousClock.now + $0 }
-        var reported: [Host: String] = [:]
+        var reported: Set<String> = []
         // The errors of the attempts since the last stream that served.
         var round: [FeedError?] = []
         var turn = 0
@@ -81,7 +81,7 @@ struct FeedFollower {
             case .refused(let refusal, let served):
                 (problem, error, hasServed) = (refusal.message, refusal, served)
             }
-            if hasServed { (round, reported, deadline) = ([], [:], nil) }
+            if hasServed { (round, reported, deadline) = ([], [], nil) }
             round.append(error)
             if round.count == hosts.count {
                 for kind in Self.finalErrors {
@@ -90,7 +90,7 @@ struct FeedFollower {
                     }
                 }
             }
-            if reported.updateValue(problem, forKey: host) != problem {
+            if reported.insert("\(host): \(error?.kind.rawValue ?? problem)").inserted {
                 consumer.report("retrying", "\(host): \(problem)")
             }
             guard round.count == hosts.count else { continue }
@@ -104,7 +104,7 @@ struct FeedFollower {
         var query = query
         query.after = consumer.cursor?.description
         var decoder = FeedDecoder()
-        var hasServed = false
+        var (hasServed, hasWaited) = (false, false)
         do {
             let connection = try await FeedConnection.open(
                 host, over: transport, request: "\(FeedQuery.word) \(jsonLine(query))\n")
@@ -119,6 +119,12 @@ struct FeedFollower {
                         hasServed = true
                         consumer.report("connected", "following \(host)")
                     }
+                    if !hasServed, !exchange(&hasWaited, with: true) {
+                        let task =
+                            query.after == nil
+                            ? "is sending its tree to others" : "searches its log"
+                        consumer.report("waiting", "waiting while \(host) \(task)")
+                    }
                     guard try await consumer.take(message, from: connection) else {
                         return .stopped
                     }
@@ -126,13 +132,16 @@ struct FeedFollower {
                 try consumer.pause(hasEnded: false)
             }
             return .stopped
-        } catch ConnectionFailure.closed where !hasServed {
-            let advice = "it may need TLS, or run Apache ZooKeeper or an earlier Aviary"
-            return .interrupted("closed the connection; \(advice)", hasServed: false)
+        } catch ConnectionFailure.closed {
+            let advice = "; it may need TLS, or run Apache ZooKeeper or an earlier Aviary"
+            return .interrupted(
+                "closed the connection" + (hasServed ? "" : advice), hasServed: hasServed)
         } catch let failure as ConnectionFailure {
             return .interrupted(failure.description, hasServed: hasServed)
         } catch is FeedDecoder.Unreadable {
-            return .interrupted("does not answer with a stream; it may need TLS", hasServed: false)
+            return .interrupted(
+                "sends no valid stream; check that this is a client port, and whether it needs TLS",
+                hasServed: false)
         }
     }
 }

@@ -67,6 +67,13 @@ class Lines(FeedCase):
         self.assertEqual([protected, closed], transactions(self.changes(server, "/app", "--after", multi["cursor"])))
         self.assertEqual(protected, json.loads(self.request(path="/app", after=multi["cursor"]).readline()))
 
+    def test_the_nodes_show_their_kind(self):
+        server = self.standalone("extendedTypesEnabled=true")
+        bulk.complete(server.client(), [operations.create("/app", flags=operations.CONTAINER),
+                                        operations.create_with_ttl("/app/brief", 60_000)])
+        container, brief = self.changes(server, "/app")[1:3]
+        self.assertEqual((True, 60_000), (container.get("container"), brief.get("ttlMilliseconds")))
+
     def test_the_cursor_of_an_empty_server_outlasts_its_restart(self):
         server = self.standalone()
         self.changes(server, "/app", "--cursor-file", "cursor")
@@ -96,12 +103,12 @@ class Refusals(FeedCase):
         (self.folder / "cursor").write_bytes(f"\ufeff {cursor}\r\n".encode())
         self.changes(server, "/", "--cursor-file", "cursor")
 
-    def test_a_foreign_cursor_has_diverged_and_a_later_one_is_behind(self):
+    def test_a_foreign_cursor_has_diverged_before_at_and_after_its_zxid(self):
         other = self.standalone()
         other.client().create("/other")
         cursor = self.changes(other, "/")[-1]["cursor"]
         server = self.standalone()
-        self.assertEqual((503, "behind"), self.refusal(after=cursor))
+        self.assertEqual((409, "diverged"), self.refusal(after=cursor))
         server.client().create("/own")
         self.assertEqual((409, "diverged"), self.refusal(after=cursor))
         overwrite(server, "/own", 3)
@@ -163,6 +170,17 @@ class Refusals(FeedCase):
             .wait_for(event="ready")
         readers.pop().close()
         wait_until(lambda: self.refusal() == (200, None))
+
+    def test_a_reader_waits_for_two_slow_listings_but_a_backup_does_not(self):
+        server = self.standalone()
+        bulk.complete(server.client(), [operations.create(f"/{number}", bytes(500_000)) for number in range(40)])
+        slow = [self.request() for _ in range(2)]
+        reader = self.spawn("changes", "/app", "--server", server.hosts, *SUPER)
+        wait_until(lambda: "waiting" in reader.errors())
+        self.spawn("backup", "--follow", self.folder / "backup", "--json", "--server", server.hosts, *SUPER) \
+            .wait_for(event="ready")
+        slow[0].close()
+        reader.wait_for(current=True)
 
 
 @only_aviary

@@ -4,6 +4,7 @@ import datetime
 import random
 import re
 import shutil
+import subprocess
 import threading
 import time
 
@@ -142,11 +143,39 @@ class Gaps(BackupCase):
     def test_the_history_of_a_replaced_ensemble_is_never_deleted(self):
         self.stopped_backup(self.standalone())
         other = self.standalone()
-        bulk.complete(other.client(), [operations.create(f"/new{number}") for number in range(5)])
         aside = self.start_again(other, "diverged", "diverged", "--keep", "1s")
         for number in range(4):
             self.write(other, f"/later{number}")
         self.assertEqual({"/old"}, self.names(self.restored(source=aside)))
+        self.assertIn(aside.name, self.run_tool("data", "verify", self.backup).stderr)
+
+    def test_a_deleted_log_is_noticed_at_the_next_sync(self):
+        server = self.standalone()
+        backup = self.follow(server)
+        backup.wait_for(event="ready")
+        self.write(server, "/old")
+        next(self.backup.glob("version-2/log.*")).unlink()
+        backup.wait_for(event="damaged")
+        backup.wait_for(event="setAside")
+        self.assertEqual({"/old"}, self.names(self.restored()))
+
+    def test_a_small_disk_keeps_the_latest_state(self):
+        self.backup.mkdir()
+        if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=32m", "tmpfs", self.backup], check=False).returncode:
+            self.skipTest("mounting a small disk needs root")
+        self.addCleanup(subprocess.run, ["umount", "--lazy", self.backup], check=True)
+        server = self.standalone()
+        backup = self.follow(server)
+        backup.wait_for(event="ready")
+        client = server.client()
+        client.create("/app")
+        for number in range(1, 9):
+            bulk.complete(client, [operations.set_data("/app", bytes(20_000))] * 300)
+            wait_until(lambda number=number: sum(line["event"] == "snapshot" for line in backup.lines()) >= number)
+        backup.wait_for(event="diskLow")
+        self.write(server, "/last")
+        backup.kill()
+        self.assertEqual({"/app", "/last"}, self.names(self.restored()))
 
     def test_a_damaged_backup_begins_again(self):
         server = self.standalone()
