@@ -202,3 +202,53 @@ tests:
         eval_time: 15m
         exp_samples: [{labels: '{job="zookeeper/apps/zk"}', value: 1}]
       - {expr: 'ALERTS{alertname="ZooKeeperVotersDiffer"}', eval_time: 25m, exp_samples: []}
+
+  - name: no continuous backup has ever run, or one keeps up while it changes members
+    interval: 1m
+    input_series:
+      - {series: 'up{job="zookeeper-never", instance="zk1"}', values: '1x30'}
+      - {series: 'aviary_backup_timestamp_seconds{job="zookeeper-never", instance="zk1"}', values: '0x30'}
+      - {series: 'up{job="zookeeper-apache", instance="zk1"}', values: '1x30'}
+      - {series: 'up{job="zookeeper", instance="zk1"}', values: '1x30'}
+      - {series: 'up{job="zookeeper", instance="zk2"}', values: '1x30'}
+      - {series: 'up{job="zookeeper", instance="zk3"}', values: '1x30'}
+      - {series: 'aviary_backup_timestamp_seconds{job="zookeeper", instance="zk1"}', values: '0 59+60x9 0x19'}
+      - {series: 'aviary_backup_timestamp_seconds{job="zookeeper", instance="zk2"}', values: '0x10 659+60x9 1199x9'}
+      - {series: 'aviary_backup_timestamp_seconds{job="zookeeper", instance="zk3"}', values: '0x20 1259+60x9'}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertname="AviaryBackupLagging"}[30m])', eval_time: 30m, exp_samples: []}
+
+  - name: a continuous backup keeps up, but scrapes are four minutes apart
+    interval: 4m
+    input_series:
+      - {series: 'up{job="zookeeper", instance="zk1"}', values: '1x8'}
+      - {series: 'aviary_backup_timestamp_seconds{job="zookeeper", instance="zk1"}', values: '0 239+240x7'}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertname="AviaryBackupLagging"}[30m])', eval_time: 30m, exp_samples: []}
+
+  - name: a continuous backup stops after ten minutes, the servers restart, and it resumes after two hours
+    interval: 1m
+    input_series:
+      - {series: 'up{job="zookeeper", instance="zk1"}', values: '1x20 0x9 1x99'}
+      - {series: 'up{job="zookeeper", instance="zk2"}', values: '1x20 0x9 1x99'}
+      - {series: 'aviary_backup_timestamp_seconds{job="zookeeper", instance="zk1"}', values: '0+60x10 600x9 stale _x9 0x99'}
+      - {series: 'aviary_backup_timestamp_seconds{job="zookeeper", instance="zk2"}', values: '0x20 stale _x9 0x89 7260+60x9'}
+      - {series: 'up{job="zookeeper-other", instance="zk1"}', values: '1x130'}
+      - {series: 'aviary_backup_timestamp_seconds{job="zookeeper-other", instance="zk1"}', values: '0+60x130'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="AviaryBackupLagging"}', eval_time: 11m, exp_samples: []}
+      # Without interruption, from minute 13 to minute 120.
+      - expr: sum by (job) (count_over_time(ALERTS{alertname="AviaryBackupLagging", alertstate="firing"}[3h]))
+        eval_time: 130m
+        exp_samples: [{labels: '{job="zookeeper"}', value: 108}]
+      - {expr: 'ALERTS{alertname="AviaryBackupLagging"}', eval_time: 121m, exp_samples: []}
+    alert_rule_test:
+      - alertname: AviaryBackupLagging
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: zookeeper}
+            exp_annotations:
+              summary: The continuous backup of zookeeper is 5m 0s behind.
+              description: >-
+                See the log of `aviary backup --follow`, and check its disk and its login. If you have retired the backup,
+                silence this alert: it ends a week after all members have restarted.

@@ -15,8 +15,8 @@ RULES = harness.ROOT / 'docs' / 'alerts.yml'
 DASHBOARD = harness.ROOT / 'docs' / 'grafana.json'
 RECORDED = harness.FIXTURES / 'operations'
 # What else there is in a query besides names of metrics.
-WORDS = {'and', 'avg', 'by', 'changes', 'count', 'dir', 'floor', 'increase', 'instance', 'job', 'max', 'on', 'rate',
-         'sum', 'unless', 'up'}
+WORDS = {'and', 'avg', 'by', 'changes', 'count', 'dir', 'floor', 'increase', 'instance', 'job', 'max',
+         'max_over_time', 'min', 'on', 'rate', 'sum', 'timestamp', 'unless', 'up'}
 # Alerts that a busy machine may deserve.
 SLOWNESS = 'ZooKeeperSlowDisk|ZooKeeperOverload'
 KEYS = harness.FIXTURES / 'security'

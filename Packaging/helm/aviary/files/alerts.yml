@@ -192,6 +192,20 @@ groups:
             If old logs are not deleted, set autopurge.purgeInterval=1, and restart. Otherwise use a larger disk, or
             one that nothing else writes to.
 
+      # Backups
+
+      - alert: AviaryBackupLagging
+        # A restarted server reports 0, so the rule looks back for a week. It measures from the oldest of the last
+        # scrapes, because time() would add the scrape interval to the lag.
+        expr: min by (job) (timestamp(up{job=~"zookeeper.*"})) - max by (job) (max_over_time(aviary_backup_timestamp_seconds[7d]) > 0) > 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The continuous backup of {{ $labels.job }} is {{ $value | humanizeDuration }} behind."
+          description: >-
+            See the log of `aviary backup --follow`, and check its disk and its login. If you have retired the backup,
+            silence this alert: it ends a week after all members have restarted.
+
       # Clients
 
       - alert: ZooKeeperOverload
