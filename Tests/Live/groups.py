@@ -15,7 +15,7 @@ GROUPS = {
         tls_clients tls_records""",
     "kerberos": "kerberos kerberos_members login_files",
     "tools": """audit aviary_cshell bench changes command_line configurations continuous_backup crash_reports
-        doctor doctor_healthy emergencies first_commands jobs shell_values
+        backup_service doctor doctor_healthy emergencies first_commands jobs shell_values
         keeper_move locks migrate operations previews process recovery_tools restore shell shell_editor
         tools top transfer tree""",
     "console": "console console_* http_limits monitoring prometheus",
@@ -35,7 +35,7 @@ NOT_IN_CI = """bench.AgainstApache bench.Workloads c_client_suite certificate_fi
     ensemble_mixed.Replacement example_systems.Secured health histories interop.DataDirectory kazoo.Recipes
     kazoo_suite.TLS.test_the_rest_* large_site lifecycle.Lifecycle locks.Contention long_steps
     member_security.Authenticated member_security.Encrypted midonet.ClusterServices operations.Membership
-    midonet_packets.Container midonet_packets.Download midonet_packets.Monitor
+    midonet_packets.Container midonet_packets.Download midonet_packets.Monitor kubernetes_backups
     migrate.Ensembles recipes.Recipes recovery_tools.FromInit restore.MixedMembers roundtrip.RoundTrip zkcli
     top.Large top.Secured changes.Faults.test_a_reader_continues_* continuous_backup.Faults.test_fifty_*
     continuous_backup.Faults.test_the_loss_*"""

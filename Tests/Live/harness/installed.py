@@ -32,7 +32,8 @@ SECURE_PORT = 2281
 SERVICE_UID = 2181
 DATA, LOG = "/var/lib/aviary", "/srv/aviary-log"
 ADMIN = "--client-dir orders/clients/admin"
-UNIT = dict(re.findall(r"(?m)^(\w+)=(.*)$", (harness.ROOT / "Packaging/aviary.service").read_text()))
+UNIT, BACKUP_UNIT = (dict(re.findall(r"(?m)^(\w+)=(.*)$", (harness.ROOT / f"Packaging/{name}.service").read_text()))
+                     for name in ("aviary", "aviary-backup"))
 # The manual's names and addresses.
 NAMES = {number: (f"zk{number}.example", f"10.0.0.{4 + number}") for number in range(1, 10)}
 WORKSTATION = 99
@@ -73,14 +74,15 @@ class Machine(Host):
         shutil.copy(library, self.path("/run/faults.so"))
         self.disk = process_faults.Conditions(self.path("/run/faults"), library)
         self.environment = {}
-        self.template = self.unit()
+        self.template = self.unit(UNIT)
 
-    def unit(self):
-        assert UNIT["ProtectSystem"] == "full"
+    def unit(self, unit):
+        """A command that runs the unit's ExecStart as its user, with its read-only directories."""
+        assert unit["ProtectSystem"] == "full"
         script = (
             f"mount --bind --read-only {self.root}/etc {self.root}/etc; exec chroot {self.root} "
-            f"setpriv --reuid {UNIT['User']} --regid {UNIT['Group']} --init-groups --no-new-privs "
-            f"env LD_PRELOAD=/run/faults.so AVIARY_FAULTS=/run/faults {UNIT['ExecStart']}"
+            f"setpriv --reuid {unit['User']} --regid {unit['Group']} --init-groups --no-new-privs "
+            f"env LD_PRELOAD=/run/faults.so AVIARY_FAULTS=/run/faults {unit['ExecStart']}"
         )
         return shlex.join([*self.enter, "unshare", "--mount", "sh", "-ec", script])
 
