@@ -106,8 +106,8 @@ tls:
     existingSecret: ""
     # Whether clients need a certificate: need, want or none.
     auth: want
-    # The superuser's client certificate, and its subject, such as CN=admin. Backups need both. Pods and hooks use
-    # TLS if the secret is set, and `auth` must then be need or want.
+    # The superuser's client certificate, and its subject, such as CN=admin. The CronJob needs both. Pods and hooks
+    # use TLS if the secret is set, and `auth` must then be need or want.
     adminSecret: ""
     adminSubject: ""
     # For a secret with JKS or PKCS #12 stores: their keys, and a secret with keystore-password and truststore-password.
@@ -147,8 +147,8 @@ persistence:
 # Where to mount a second volume for the transaction log, such as /bitnami/zookeeper/dataLog.
 dataLogDir: ""
 
-# Needs tls.client.adminSecret and adminSubject.
 backup:
+  # A CronJob. Needs tls.client.adminSecret and adminSubject.
   enabled: false
   schedule: "0 3 * * *"
   # A claim that holds only this ensemble's backups.
@@ -158,8 +158,19 @@ backup:
   timeoutSeconds: 3600
   # The job loads the tree to verify it. The default is `resources`.
   resources: {}
-  # Installs the release from this backup in the claim, such as backup-20261121T030000Z.
+  # Installs the release from this backup in the claim, such as backup-20261121T030000Z, continuous, or
+  # continuous/diverged-20261121T030000Z.
   restore: ""
+  # A pod that appends every transaction to the directory `continuous`: see docs/continuous-backup.md. It needs neither
+  # the CronJob nor TLS.
+  follow:
+    enabled: false
+    # The default is backup.existingClaim.
+    existingClaim: ""
+    # How far back a restore can go: a whole number with s, m, h or d.
+    keep: 7d
+    # The pod loads the tree to write a snapshot. The default is backup.resources, or else `resources`.
+    resources: {}
 
 # The whole tree is in memory: see docs/sizing.md.
 resources:
@@ -228,7 +239,8 @@ extraVolumeMounts: []
 initContainers: []
 sidecars: []
 
-# The jobs that run before and after an upgrade. Keep Helm's --timeout above theirs.
+# The jobs that run before and after an upgrade. Keep Helm's --timeout above theirs. The backups' pods get these
+# labels and annotations too.
 hooks:
   timeoutSeconds: 240
   podLabels: {}

@@ -17,6 +17,10 @@ ON = {"enabled": True}
 TLS = ON | {"existingSecret": "server"}
 ADMIN = TLS | {"adminSecret": "admin", "adminSubject": "CN=admin"}
 ENFORCED = {"enforce.auth.enabled": True, "enforce.auth.schemes": "sasl, x509"}
+FOLLOW = {"follow": ON | {"existingClaim": "stream"}}
+
+needs_promtool = unittest.skipUnless(shutil.which("promtool"),
+                                     "prometheus is not installed (Debian package prometheus)")
 
 
 @marks.only_aviary
@@ -26,6 +30,11 @@ class Rendering(unittest.TestCase):
         with tempfile.TemporaryDirectory() as home:
             return control_plane.run("helm", command, "zk", chart, "--values=-", *options, home=pathlib.Path(home),
                                      text=json.dumps(values))
+
+    def manifest(self, template, *options, **values):
+        done = self.render(values, f"--show-only=templates/{template}.yaml", *options)
+        self.assertEqual(0, done.returncode, done.stderr)
+        return done.stdout
 
     def test_bad_values_are_refused_by_name(self):
         cases = [
@@ -54,6 +63,14 @@ class Rendering(unittest.TestCase):
             ({"rollout": {"replaceBrokenPods": True}, "serviceAccount": {"create": False}}, "service account default"),
             ({"dataLogDir": "/bitnami/zookeeper"}, "dataLogDir cannot be"),
             ({"backup": ON | {"existingClaim": "b", "schedule": "daily"}, "tls": {"client": ADMIN}}, "backup.schedule"),
+            ({"backup": {"follow": ON}}, "backup.follow.existingClaim"),
+            ({"backup": {"follow": {"keep": 7}}}, "keep"),
+            ({"backup": {"follow": {"keep": "1w"}}}, "keep"),
+            ({"backup": {"follow": {"schedule": "@daily"}}}, "backup.follow.schedule"),
+            ({"backup": FOLLOW, "config": {"networkBackup.enabled": False}}, "networkBackup.enabled=true"),
+            ({"backup": FOLLOW, "config": {"admin.snapshot.enabled": False}}, "networkBackup.enabled=true"),
+            ({"backup": FOLLOW | {"restore": "backup-1"}}, "backup.existingClaim"),
+            ({"backup": FOLLOW | {"restore": "continuous/../other"}}, "restore"),
         ]
         for values, reason in cases:
             with self.subTest(values):
@@ -71,6 +88,59 @@ class Rendering(unittest.TestCase):
         values = {"backup": {"existingClaim": "backups", "restore": "backup-1"}}
         self.assertIn('restoredFrom: "backup-1"', self.render(values).stdout)
         self.assertIn("only in an installation", self.render(values, "--is-upgrade").stderr)
+
+    def test_a_continuous_backup_follows_all_pods_with_the_login_that_the_release_has(self):
+        for client, port, secrets in (({}, 2181, ["zk-zookeeper-superuser"]),
+                                      (TLS, 2181, ["zk-zookeeper-superuser"]),
+                                      (TLS | {"adminSecret": "admin"}, 3181, ["admin", "zk-zookeeper-superuser"]),
+                                      (ADMIN, 3181, ["admin"])):
+            with self.subTest(client):
+                text = self.manifest("continuous-backup", backup=FOLLOW, tls={"client": client}, replicaCount=5)
+                self.assertEqual([(str(ordinal), str(port)) for ordinal in range(5)],
+                                 re.findall(r"zk-zookeeper-(\d)\.[\w.-]+:(\d+)", text))
+                self.assertEqual(secrets, re.findall(r'secretName: "(.*)"', text))
+                self.assertEqual(port == 3181, "AVIARY_CERT" in text)
+                self.assertEqual(secrets != ["admin"], "AVIARY_AUTH" in text)
+
+    def test_a_continuous_backup_is_no_member_and_restarts_none(self):
+        label = "app.kubernetes.io/component"
+        values = {"auth": {"superuser": {"password": "fixed"}}, "networkPolicy": {"allowExternal": False},
+                  "commonLabels": {label: "zookeeper"}, "hooks": {"podLabels": {label: "zookeeper"}}}
+        text = self.manifest("continuous-backup", backup=FOLLOW, **values)
+        labels = set(re.findall(r"\S+: \S+", re.search(r"(?s)template:.*?labels:(.*?)annotations:", text)[1]))
+        self.assertIn(f"{label}: continuous-backup", labels)
+        clients = self.manifest("networkpolicy", **values).partition("port: 2181")[2].split("- podSelector:")[1]
+        self.assertLess(set(re.findall(r"\S+/\S+: \S+", clients.replace('"', ""))), labels)
+        self.assertEqual(self.manifest("statefulset", **values), self.manifest("statefulset", backup=FOLLOW, **values))
+
+    def test_a_continuous_backup_has_defaults_for_absent_values(self):
+        self.assertEqual("", self.render({"backup": {"follow": None}}).stderr)
+        config = {"admin.snapshot.enabled": False, "networkBackup.enabled": True}
+        text = self.manifest("continuous-backup", config=config,
+                             backup={"existingClaim": "daily", "resources": {"requests": {"memory": "3Gi"}},
+                                     "follow": ON | dict.fromkeys(("existingClaim", "keep", "resources"))})
+        for part in ("--keep=7d", 'claimName: "daily"', '"memory":"3Gi"'):
+            self.assertIn(part, text)
+        own = FOLLOW["follow"] | {"keep": "12h", "resources": {"requests": {"memory": "5Gi"}}}
+        text = self.manifest("continuous-backup", backup={"existingClaim": "daily", "follow": own})
+        for part in ("--keep=12h", 'claimName: "stream"', '"memory":"5Gi"'):
+            self.assertIn(part, text)
+
+    def test_a_restore_mounts_the_claim_of_its_backup(self):
+        for source, claim in (("backup-1", "daily"), ("continuous", "stream"), ("continuous/diverged-1", "stream")):
+            with self.subTest(source):
+                backup = FOLLOW | {"existingClaim": "daily", "restore": source}
+                text = self.manifest("restore", backup=backup)
+                self.assertIn(f"--restore=/backup/{source}]", text)
+                self.assertIn(f'claimName: "{claim}"', text)
+                # Pods that share a claim need one node.
+                self.assertEqual(claim == "stream",
+                                 "pod-name: zk-zookeeper-0" in self.manifest("continuous-backup", backup=backup))
+
+    def test_the_daily_backup_prefers_the_node_of_a_continuous_one_in_its_claim(self):
+        for follow, is_shared in (({}, False), (FOLLOW, False), ({"follow": ON}, True)):
+            text = self.manifest("backup", backup=ON | {"existingClaim": "daily"} | follow, tls={"client": ADMIN})
+            self.assertEqual(is_shared, "component: continuous-backup" in text, follow)
 
     def test_a_secret_without_tls_is_reported(self):
         done = self.render({"tls": {"client": TLS, "quorum": {"existingSecret": "members"}}}, "--dry-run=client",
@@ -117,7 +187,10 @@ class Rendering(unittest.TestCase):
             {"auth": ON}, {"tls": ON}, {"allowAnonymousLogin": False}, {"ssl": ON}, {"enableTLS": True},
             {"tls": {"client": TLS | {"autoGenerated": True}}}, {"persistence": {"existingClaim": "old"}},
             {"service": {"loadBalancerSourceRanges": ["10.0.0.0/8"]}}, {"insecure": False}, {"extraEnvVarsCM": "a"},
-            {"jvmFlags": "-Dzookeeper.sessionRequireClientSASLAuth=true"}, {"configuration": "sslQuorum=true"})]
+            {"jvmFlags": "-Dzookeeper.sessionRequireClientSASLAuth=true"}, {"configuration": "sslQuorum=true"},
+            {"backup": {"follow": FOLLOW["follow"] | {"tls": ON}}})]
+        refused += [({"backup": {"folow": ON}}, "mean backup.follow"),
+                    ({"backup": {"follow": {"enable": True}}}, "mean backup.follow.enabled")]
         with tempfile.TemporaryDirectory() as folder:
             parent = parent_charts.build("solr", pathlib.Path(folder))
             self.assertEqual("", self.render({"zookeeper": own}, chart=parent).stderr)
@@ -136,14 +209,22 @@ class Rendering(unittest.TestCase):
 
         self.assertCountEqual(keys(schema, ""), (CHART / "files/keys.txt").read_text().split())
 
-    @unittest.skipUnless(shutil.which("promtool"), "prometheus is not installed (Debian package prometheus)")
+    @needs_promtool
     def test_a_stuck_or_missing_backup_raises_an_alert(self):
         text = self.render({"backup": ON | {"existingClaim": "b", "timeoutSeconds": 600}, "tls": {"client": ADMIN},
                             "metrics": {"prometheusRule": ON}}, "--show-only=templates/backup.yaml").stdout
         self.assertIn("activeDeadlineSeconds: 600", text)
+        self.check_rule(text, "backup-alert-test.yml")
+
+    @needs_promtool
+    def test_a_continuous_backup_that_has_never_run_raises_an_alert(self):
+        text = self.manifest("continuous-backup", backup=FOLLOW, metrics=ON | {"serviceMonitor": ON})
+        self.check_rule(text, "continuous-backup-alert-test.yml")
+
+    def check_rule(self, text, cases):
         with tempfile.TemporaryDirectory() as folder:
             pathlib.Path(folder, "rules.yml").write_text(textwrap.dedent(text.rpartition("\nspec:\n")[2]))
-            tests = shutil.copy(harness.FIXTURES / "kubernetes/backup-alert-test.yml", folder)
+            tests = shutil.copy(harness.FIXTURES / "kubernetes" / cases, folder)
             done = subprocess.run(["promtool", "test", "rules", tests], capture_output=True, text=True, check=False)
         self.assertEqual(0, done.returncode, done.stdout + done.stderr)
 

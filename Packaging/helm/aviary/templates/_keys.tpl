@@ -18,7 +18,8 @@ files/keys.txt lists the schema's keys.
   {{- $refusal := printf "value '%s' not allowed" $path -}}
   {{- if has $key $siblings -}}
     {{- if kindIs "map" $value -}}
-      {{- include "aviary.checkKeys" (dict "root" $.root "values" $value "prefix" (print $path ".") "known" $.known "isOn" $isOn) -}}
+      {{- /* backup.enabled switches only the CronJob. */ -}}
+      {{- include "aviary.checkKeys" (dict "root" $.root "values" $value "prefix" (print $path ".") "known" $.known "isOn" (or $isOn (eq $path "backup.follow"))) -}}
     {{- end -}}
   {{- else if $.root.Chart.IsRoot -}}
     {{- fail (print $refusal ": the chart's values.yaml lists all keys") -}}

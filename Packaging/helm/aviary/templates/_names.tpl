@@ -36,7 +36,21 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Selects the servers and the chart's jobs. */}}
+{{/* Takes root and port. A connect string that names every pod. */}}
+{{- define "aviary.podAddresses" -}}
+{{- regexReplaceAll "(?m)^\\d+=([^:]+):.*$" (include "aviary.members" .root | trim) (print "${1}:" .port) | replace "\n" "," -}}
+{{- end -}}
+
+{{- define "aviary.followClaim" -}}
+{{- (.Values.backup.follow).existingClaim | default .Values.backup.existingClaim | default "" -}}
+{{- end -}}
+
+{{/* The claim that holds backup.restore. */}}
+{{- define "aviary.restoreClaim" -}}
+{{- regexMatch "^continuous(/|$)" (.Values.backup.restore | default "") | ternary (include "aviary.followClaim" .) (.Values.backup.existingClaim | default "") -}}
+{{- end -}}
+
+{{/* Selects the servers, the chart's jobs and the continuous backup. */}}
 {{- define "aviary.releaseLabels" -}}
 app.kubernetes.io/name: {{ include "aviary.name" . | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
@@ -45,6 +59,11 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- define "aviary.selector" -}}
 {{ include "aviary.releaseLabels" . }}
 app.kubernetes.io/component: zookeeper
+{{- end -}}
+
+{{- define "aviary.followSelector" -}}
+{{ include "aviary.releaseLabels" . }}
+app.kubernetes.io/component: continuous-backup
 {{- end -}}
 
 {{/* Takes root, and optionally suffix, component, labels and annotations. */}}

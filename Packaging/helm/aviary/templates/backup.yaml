@@ -20,6 +20,17 @@ spec:
           restartPolicy: Never
           serviceAccountName: {{ include "aviary.serviceAccount" . | quote }}
           {{- include "aviary.pod" . | nindent 10 }}
+          {{- if and (.Values.backup.follow).enabled (eq (include "aviary.followClaim" .) .Values.backup.existingClaim) }}
+          # The continuous backup has mounted the claim, which may allow only one node.
+          affinity:
+            podAffinity:
+              preferredDuringSchedulingIgnoredDuringExecution:
+                - weight: 100
+                  podAffinityTerm:
+                    topologyKey: kubernetes.io/hostname
+                    labelSelector:
+                      matchLabels: {{- include "aviary.followSelector" . | nindent 24 }}
+          {{- end }}
           containers:
             - name: backup
               {{- include "aviary.container" . | nindent 14 }}
@@ -28,7 +39,7 @@ spec:
                 {{- include "aviary.adminVariables" . | nindent 16 }}
                 # The sync and the download must reach the same server, which a Service does not ensure.
                 - name: AVIARY_SERVER
-                  value: {{ regexReplaceAll "(?m)^\\d+=([^:]+):.*$" (include "aviary.members" . | trim) "${1}:3181" | replace "\n" "," }}
+                  value: {{ include "aviary.podAddresses" (dict "root" . "port" 3181) }}
               resources: {{ .Values.backup.resources | default .Values.resources | toJson }}
               volumeMounts:
                 - {name: admin, mountPath: /secrets/admin, readOnly: true}

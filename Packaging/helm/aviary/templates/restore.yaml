@@ -40,5 +40,5 @@ spec:
           persistentVolumeClaim: {claimName: data-log-{{ $pod }}}
         {{- end }}
         - name: backup
-          persistentVolumeClaim: {claimName: {{ quote .Values.backup.existingClaim }}, readOnly: true}
+          persistentVolumeClaim: {claimName: {{ include "aviary.restoreClaim" . | quote }}, readOnly: true}
 {{- end }}

@@ -50,8 +50,15 @@
 {{- if and .Values.backup.enabled (not (and $client.enabled $client.adminSecret $client.adminSubject (ne $client.auth "none"))) -}}
   {{- fail "backup.enabled needs tls.client with adminSecret, adminSubject, and auth set to want or need" -}}
 {{- end -}}
-{{- if and (or .Values.backup.enabled .Values.backup.restore) (not .Values.backup.existingClaim) -}}
+{{- if or (and .Values.backup.enabled (not .Values.backup.existingClaim)) (and .Values.backup.restore (not (include "aviary.restoreClaim" .))) -}}
   {{- fail "backups need backup.existingClaim" -}}
+{{- end -}}
+{{- if (.Values.backup.follow).enabled -}}
+  {{- if not (include "aviary.followClaim" .) -}}
+    {{- fail "backup.follow.enabled needs backup.follow.existingClaim or backup.existingClaim" -}}
+  {{- else if eq (get $config "networkBackup.enabled" | default (get $config "admin.snapshot.enabled")) "false" -}}
+    {{- fail "with this config the servers would refuse backup.follow; set networkBackup.enabled=true in config" -}}
+  {{- end -}}
 {{- end -}}
 {{- if and .Values.backup.restore (not .Values.persistence.enabled) -}}
   {{- fail "backup.restore needs persistence.enabled" -}}
