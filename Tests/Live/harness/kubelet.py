@@ -320,6 +320,8 @@ class Pod:
             if probe := spec.get("readinessProbe"):
                 failures = 0 if self.passes(container, probe) else failures + 1
                 self.set_ready(failures == 0 or (self.is_ready and failures < probe["failureThreshold"]))
+            elif self.spec["restartPolicy"] == "Always" and spec in self.spec["containers"]:
+                self.set_ready(True)
             if (probe := spec.get("livenessProbe")) and now - last_checked > probe["periodSeconds"]:
                 last_checked = now
                 last_alive = now if self.passes(container, probe) else last_alive

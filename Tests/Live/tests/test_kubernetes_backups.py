@@ -1,6 +1,9 @@
 """The Helm chart's continuous backup, against a real API server, its controllers and Helm."""
 
+import contextlib
+import http.client
 import re
+import shutil
 import time
 
 import harness
@@ -28,8 +31,10 @@ class ContinuousBackup(ChartCase):
     def wait_until_synced(self, release="zk"):
         """Until a server reports that the backup has every write so far."""
         def synced(pod):
-            text = pod.container.execute("curl", "--silent", "http://127.0.0.1:9141/metrics").stdout
-            return any(float(value) > now for value in re.findall(r"(?m)^aviary_backup_timestamp_seconds (\S+)", text))
+            with contextlib.closing(http.client.HTTPConnection(pod.address, 9141, 30)) as connection:
+                connection.request("GET", "/metrics")
+                text = connection.getresponse().read().decode()
+            return float(re.search(r"(?m)^aviary_backup_timestamp_seconds (\S+)", text)[1]) > now
 
         now = time.time()
         servers = [pod for pod in self.kubelet.running() if re.fullmatch(rf"{release}-zookeeper-\d", pod.name)]
@@ -51,24 +56,29 @@ class ContinuousBackup(ChartCase):
         self.wait_until_synced("copy")
         self.assertEqual(0, self.follower("copy").restarts)
 
+    def assert_survives_an_empty_successor(self):
+        """For a release of one pod."""
+        nodes = self.stop_writing()
+        self.crash(0)
+        self.lose_volume(0)
+        self.resume(0)
+        (aside,) = harness.wait_until(lambda: list(self.directory.glob("diverged-*/version-2")), 60, "a divergence")
+        self.assert_restores(f"continuous/{aside.parent.name}", nodes)
+
     def test_an_earlier_release_gets_a_backup_that_survives_its_empty_successor(self):
         self.secret("super", {"superuser-password": b'a "b" $c:d\r\n'})
+        shutil.copytree(harness.FIXTURES / "storage/01-history-quorum1/data", self.directory.with_name("first"))
         self.upgrade("--wait", chart=harness.FIXTURES / "releases/0-4-0/chart/chart.tgz", replicaCount=1,
-                     auth={"superuser": {"existingSecret": "super"}})
+                     auth={"superuser": {"existingSecret": "super"}}, config={"extendedTypesEnabled": True},
+                     backup={"existingClaim": "backups", "restore": "first"})
         self.start_workload()
         self.succeed("helm", "upgrade", "zk", CHART, "--reuse-values", "--wait")
         self.assert_converges(1)
         server = self.pod(0).uid
         self.succeed("helm", "upgrade", "zk", CHART, "--reuse-values", "--wait",
-                     "--set=backup.follow.enabled=true,backup.existingClaim=backups")
+                     "--set=backup.follow.enabled=true,backup.restore=")
         self.assertEqual(server, self.pod(0).uid)
-        nodes = self.stop_writing()
-
-        self.crash(0)
-        self.lose_volume(0)
-        self.resume(0)
-        (aside,) = harness.wait_until(lambda: list(self.directory.glob("diverged-*/version-2")), 120, "a divergence")
-        self.assert_restores(f"continuous/{aside.parent.name}", nodes)
+        self.assert_survives_an_empty_successor()
 
     @marks.needs_openssl
     def test_a_backup_with_tls_outlives_pods_beside_the_daily_one_and_restores(self):
