@@ -80,6 +80,11 @@ class ContinuousBackup(ChartCase):
         self.assertEqual(server, self.pod(0).uid)
         self.assert_survives_an_empty_successor()
 
+    def test_a_bootstrapped_release_diverges_from_its_empty_successor(self):
+        self.upgrade("--wait", replicaCount=1, backup=FOLLOW)
+        self.start_workload()
+        self.assert_survives_an_empty_successor()
+
     @marks.needs_openssl
     def test_a_backup_with_tls_outlives_pods_beside_the_daily_one_and_restores(self):
         self.encrypt()
