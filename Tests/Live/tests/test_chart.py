@@ -147,6 +147,12 @@ class Rendering(unittest.TestCase):
                            command="install")
         self.assertEqual(["quorum"], re.findall(r"WARNING: tls\.(\w+)\.existingSecret", done.stdout), done.stderr)
 
+    def test_sidecars_get_the_default_grace_period_and_no_warning(self):
+        text = self.render({"sidecars": [{"name": "proxy", "image": "proxy"}]}, "--dry-run=client",
+                           command="install").stdout
+        self.assertIn("terminationGracePeriodSeconds: 240", text)
+        self.assertNotIn("WARNING", text)
+
     def test_a_numeric_name_is_rendered_as_a_string(self):
         self.assertNotRegex(self.render({"fullnameOverride": "123"}).stdout, r"[nN]ame: 123\n")
 
