@@ -43,7 +43,7 @@ class Run(ChartCase):
         # The pod whose volume was lost, until a round has converged.
         self.emptied: int | None = None
 
-    def id(self) -> str:
+    def __str__(self) -> str:
         return f"seed {self.seed}"
 
     def note(self, kind: str, details: object = "") -> None:
