@@ -35,6 +35,8 @@ class QuorumAudit:
     def __init__(self, workload: Workload) -> None:
         self.workload = workload
         self.stops = 0
+        # Stops that took the quorum away, but that the pods' rule allows.
+        self.excused = 0
         self.lock = threading.Lock()
         # Pods that had decided to stop before a fault.
         self.committed: set[str] = set()
@@ -65,7 +67,11 @@ class QuorumAudit:
             was_needed = self.id(pod) in voters and 2 * len(running) <= len(voters) < 2 * (len(running) + 1)
             is_teardown = pod.waited_seconds >= TEARDOWN_SECONDS and not any(
                 each.is_ready and not each.deleted.is_set() for each in self.workload.servers())
-            if was_needed and not is_teardown and pod.uid in self.workload.served and pod.uid not in self.committed:
+            if not was_needed or pod.uid not in self.workload.served:
+                return
+            if is_teardown or pod.uid in self.committed:
+                self.excused += 1
+            else:
                 self.workload.violations.append(f"{pod.name} stopped, and left {running} of the voters {voters}")
 
     @contextlib.contextmanager

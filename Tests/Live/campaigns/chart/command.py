@@ -10,7 +10,8 @@ random steps, which do not wait for each other:
 Then the faults end. Throughout,
 
   - no acknowledged write is lost, no two pods lead, and none serves an empty tree
-  - no pod that is told to stop does so while the quorum needs it
+  - no pod that is told to stop does so while the quorum needs it. The summary counts the exceptions as excused: the
+    pod had decided to stop before a fault, or it has waited 30 s and no pod that stays is ready
   - writes succeed whenever a quorum of the voters runs with its data
   - after each round, exactly the listed pods vote and have the newest template
 

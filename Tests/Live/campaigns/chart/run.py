@@ -63,6 +63,7 @@ class Run(ChartCase):
             self.converge()
         self.totals["acknowledged writes"] += len(self.workload.acknowledged)
         self.totals["audited stops"] += self.audit.stops
+        self.totals["excused stops of needed pods"] += self.audit.excused
 
     def install(self) -> None:
         delays = random.Random(self.seed)
