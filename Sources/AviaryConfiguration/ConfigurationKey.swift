@@ -29,6 +29,8 @@ package struct ConfigurationKey: Sendable {
     let note: String?
     /// The text that replaces a family's `*` in the manual and in examples.
     var wildcard = (pattern: "N", example: "1")
+    /// A whole line that a family's example needs beside it.
+    var companionExample: String?
 
     init(
         _ name: String, _ setting: Setting, _ meaning: String, default defaultText: String? = nil,
@@ -50,9 +52,10 @@ package struct ConfigurationKey: Sendable {
         self.note = note
     }
 
-    func with(wildcard pattern: String, example: String) -> Self {
+    func with(wildcard pattern: String, example: String, companion: String? = nil) -> Self {
         var key = self
         key.wildcard = (pattern, example)
+        key.companionExample = companion
         return key
     }
 }

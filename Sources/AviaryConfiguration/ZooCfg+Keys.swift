@@ -1,12 +1,14 @@
 extension ZooCfg {
     /// The keys that have an effect, sorted, each as a line with an example of its value.
     package static var keys: [String] {
-        ConfigurationKey.sections.flatMap(\.keys).compactMap { key in
+        ConfigurationKey.sections.flatMap(\.keys).flatMap { key -> [String] in
             let name =
                 key.name.hasSuffix("*") ? key.name.dropLast() + key.wildcard.example : key.name[...]
             switch key.use {
-            case .setting, .family: return "\(name)=\(key.exampleValue ?? "")"
-            case .none, .silent, .refused: return nil
+            case .setting, .family:
+                return ["\(name)=\(key.exampleValue ?? "")", key.companionExample].compactMap(
+                    \.self)
+            case .none, .silent, .refused: return []
             }
         }.sorted()
     }

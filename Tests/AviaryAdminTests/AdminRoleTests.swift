@@ -34,6 +34,8 @@ struct AdminRoleTests {
             ),
             ("POST", "create set acl delete", unlocked),
             ("GET", "load", Caller.allCases),
+            // A grant may name any caller, so the stream itself refuses the others.
+            ("GET", "changes", Caller.allCases),
             ("POST", "/commands/shed /commands/shed_connections", administrators),
             ("POST", "close", [.unlockedSuperuser]),
             ("GET", "history compare /commands/snapshot /commands/snap", administrators),

@@ -84,7 +84,8 @@ extension ConfigurationKey {
             "feed.*", .family,
             "An `identity` that may [follow the changes](changes.md#access) under a `path`.",
             example: "/app", note: "Aviary's own keys."
-        ).with(wildcard: "NAME.FIELD", example: "app.path")
+        ).with(
+            wildcard: "NAME.FIELD", example: "app.path", companion: "feed.app.identity=x509:CN=app")
         ConfigurationKey(
             "enableEagerACLCheck", .none("the leader checks every write", unless: "false"),
             "Whether a server checks ACLs before it forwards a write.", default: "false")

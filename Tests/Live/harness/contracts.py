@@ -164,6 +164,8 @@ def backup_commands():
         for command in (
             "backup out --server {secure} --ca {keys}/ca.pem --cert {keys}/client-super.pem --json",
             "backup refused --server {secure} --ca {keys}/ca.pem --cert {keys}/client.pem",
+            "changes /app --once --server {secure} --ca {keys}/ca.pem --cert {keys}/client-super.pem",
+            "changes /app --once --server {server}",
             "data restore-subtree out /app --as /copy --server {server} --dry-run --json",
             "data restore-subtree out /app --as /copy --server {server} --json",
             "data restore-subtree out /missing --server {server}",
