@@ -9,7 +9,7 @@ protocol FeedConsumer: AnyObject {
     /// Where the next stream begins; nil to begin with the tree.
     var cursor: FeedCursor? { get }
     /// - Returns: false to stop following.
-    func take(_ message: FeedDecoder.Message, from connection: FeedConnection) async throws -> Bool
+    func take(_ message: FeedDecoder.Message, from connection: FeedConnection) throws -> Bool
     /// Called whenever the consumer has taken all that has arrived, and when a stream has ended.
     func pause(hasEnded: Bool) throws
     /// Reports a change of server, or a server's problem.
@@ -41,9 +41,7 @@ struct FeedFollower {
     init(_ connection: AuthenticatedServers, _ query: FeedQuery) throws {
         let options = try connection.options()
         self.query = query
-        self.query.auth = options.credentials.first.map {
-            "\($0.scheme):\(String(decoding: $0.credential, as: UTF8.self))"
-        }
+        self.query.auth = options.credentials.first?.wordArgument
         let tls = try options.encryption.tls()
         let servers: ConnectString
         do throws(ClientError) {
@@ -125,7 +123,7 @@ struct FeedFollower {
                             ? "is sending its tree to others" : "searches its log"
                         consumer.report("waiting", "waiting while \(host) \(task)")
                     }
-                    guard try await consumer.take(message, from: connection) else {
+                    guard try consumer.take(message, from: connection) else {
                         return .stopped
                     }
                 }

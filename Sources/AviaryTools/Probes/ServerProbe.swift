@@ -123,9 +123,7 @@ struct ServerProbe: Sendable {
     func load(of endpoint: MemberLocator.Endpoint, seconds: Int) async -> LoadSummary.Answer {
         // Credentials that are meant for TLS are not sent in plaintext.
         let login = endpoint.isEncrypted == isEncrypted ? client.credentials.first : nil
-        let query = LoadQuery(
-            seconds: seconds,
-            auth: login.map { "\($0.scheme):\(String(decoding: $0.credential, as: UTF8.self))" })
+        let query = LoadQuery(seconds: seconds, auth: login?.wordArgument)
         do throws(ConnectionFailure) {
             let answer = try await fourLetterProbe(endpoint).answer(
                 to: "\(LoadQuery.word) \(jsonLine(query))\n")
@@ -165,6 +163,11 @@ struct ServerProbe: Sendable {
             host: endpoint.host.name, port: endpoint.host.port,
             over: endpoint.isEncrypted ? transport : .tcp)
     }
+}
+
+extension AuthCredential {
+    /// The login as the words `load` and `feed` take it, as in `digest:super:secret`.
+    var wordArgument: String { "\(scheme):\(String(decoding: credential, as: UTF8.self))" }
 }
 
 extension ZooKeeper {
