@@ -65,6 +65,23 @@ struct LearnerTests {
         #expect(bench.ordered.contains(.commit(upTo: zxid(2, 1))))
     }
 
+    @Test func `a learner applies the commits that queued behind a snapshot before it serves`() {
+        var bench = accepted()
+        _ = bench.fromLeader(.snap(zxid(2, 5)))
+        bench.step(.snapshotReceived(zxid(2, 5), link))
+        _ = bench.fromLeader(.newLeader(zxid(2, 0), configuration: nil))
+        _ = bench.fromLeader(.proposal(proposal(zxid(2, 6))))
+        _ = bench.fromLeader(.commit(zxid(2, 6)))
+        _ = bench.fromLeader(.proposal(proposal(zxid(2, 7))))
+        bench.step(.snapshotInstalled(zxid(2, 5)))
+        bench.step(.epochsSaved)
+        #expect(
+            bench.fromLeader(.upToDate) == [
+                .sendToLeader(.ack(zxid(2, 0)), link), .commit(upTo: zxid(2, 6)),
+                .startEpoch(zxid(2, 0)), .changed(.following(ServerID(3))),
+            ])
+    }
+
     @Test func `a protocol error discards the remaining messages of the same read`() {
         var bench = serving()
         // The third would be the next one, if the second were not there.

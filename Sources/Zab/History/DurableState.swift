@@ -141,6 +141,13 @@ struct DurableState: Sendable {
     /// that are durable in this member's log; if its disk lags, durability on a quorum is enough.
     var applicable: Zxid { isDiskLagging ? appended : persisted }
 
+    /// To be called when a learner begins to serve. The commits that arrived during synchronization
+    /// may be of any age, so a disk that lacks one counts as lagging until the next heartbeat.
+    /// Otherwise the first clients could read a stale tree.
+    mutating func beginServing(committed: Zxid, _ settings: QuorumSettings) {
+        isDiskLagging = persisted < committed && settings.applies(.diskBypass)
+    }
+
     /// To be called at each heartbeat of a serving member.
     ///
     /// - Returns: false if the disk is more than `syncLimit` behind.

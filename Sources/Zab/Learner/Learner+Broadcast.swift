@@ -50,9 +50,8 @@ extension Learner {
         }
     }
 
-    /// Steps down if the disk has stalled. Called at each heartbeat once the history is
-    /// acknowledged, so that serving never begins with a stale tree.
-    mutating func checkDisk(at now: Instant, _ durable: inout DurableState) {
+    /// Steps down if the disk has stalled.
+    private mutating func checkDisk(at now: Instant, _ durable: inout DurableState) {
         timeline.record(durable.appended, at: now, horizon: settings.syncTime)
         if !durable.checkDisk(against: timeline, settings, at: now) { stepDown(.diskStalled) }
     }

@@ -26,7 +26,6 @@ extension Learner {
         defer { renewSilenceDeadline(at: now) }
         if !isActive, case .ping(let zxid) = message {
             lastPing.zxid = zxid
-            if stage == .synchronized { checkDisk(at: now, &durable) }
             return
         }
         // Rule 4: a leader that is still collecting ACKEPOCHs checks that this process is alive.
@@ -367,6 +366,7 @@ extension Learner {
         (nextHeartbeat, nextBatch) = (nil, nil)
         send(.ack(Zxid(epoch: epoch)), into: &effects)
         acknowledge(durable, into: &effects)
+        durable.beginServing(committed: committed, settings)
         applyCommitted(at: now, &durable, into: &effects)
         let isWhole = pending.first.map { Int64($0.epoch) >= epoch } ?? true
         if isWhole { effects.append(.startEpoch(Zxid(epoch: epoch))) }
