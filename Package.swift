@@ -389,22 +389,22 @@ for target in package.targets where unoptimized.contains(target.name) {
     target.swiftSettings?.append(withoutOptimization)
 }
 
-// SwiftPM recompiles a target only when a direct dependency changes. A test that uses a type from further down would
-// keep its old layout, and corrupt memory.
-for test in package.targets where test.isTest {
+// SwiftPM recompiles a target only when a direct dependency changes. A target that uses a type from further down would
+// keep its old layout, and corrupt memory. ARCHITECTURE.md says which of them a target may import.
+for target in package.targets {
     func names(in target: Target?) -> [String] {
         (target?.dependencies ?? []).compactMap {
             if case .byNameItem(let name, nil) = $0 { name } else { nil }
         }
     }
-    var known = names(in: test)
+    var known = names(in: target)
     var pending = known
     while let name = pending.popLast() {
         for next in names(in: package.targets.first { $0.name == name }) where !known.contains(next)
         {
             known.append(next)
             pending.append(next)
-            test.dependencies.append(.byName(name: next))
+            target.dependencies.append(.byName(name: next))
         }
     }
 }
