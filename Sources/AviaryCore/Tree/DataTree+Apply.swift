@@ -26,7 +26,7 @@ extension DataTree {
 
     mutating func apply(_ header: TxnHeader, _ txn: Txn, firing events: inout WatchEvents) {
         if case .multi(let parts) = txn {
-            if !parts.contains(where: { $0.type == .error }) {
+            if !txn.isRefused {
                 for part in parts { _ = applyPart(header, part.type, part.txn, firing: &events) }
             }
         } else {

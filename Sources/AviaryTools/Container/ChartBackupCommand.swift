@@ -33,18 +33,10 @@ struct ChartBackupCommand: AsyncParsableCommand {
         }
         do throws(StorageError) {
             for old in complete.dropLast(keep - 1) + interrupted {
-                try remove("\(directory)/\(old)")
+                try BackupFolder.removeBackup("\(directory)/\(old)")
             }
         } catch {
             throw ToolExit.because(error)
-        }
-    }
-
-    private func remove(_ backup: String) throws(StorageError) {
-        let inner = "\(backup)/\(Recovery.versionDirectory)"
-        for path in (Files.names(in: inner) ?? []).map({ "\(inner)/\($0)" }) + [inner, backup]
-        where Files.exists(path) {
-            try FileText.remove(path)
         }
     }
 }

@@ -99,11 +99,14 @@ struct BackupFolder: ~Copyable {
             Self.ending(of: name).map { $0 != .diverged } == true
                 && name.suffix(limit.count) < limit
         }.map { "\(path)/\($0)" }
-        for directory in old {
-            try Self.remove("\(directory)/\(Recovery.versionDirectory)")
-            try Self.remove(directory)
-        }
+        for directory in old { try Self.removeBackup(directory) }
         return old
+    }
+
+    /// Removes a directory that holds one history, whole or not.
+    static func removeBackup(_ directory: String) throws(StorageError) {
+        try remove("\(directory)/\(Recovery.versionDirectory)")
+        try remove(directory)
     }
 
     /// The diverged histories beside a backup's `version-2`.
