@@ -46,7 +46,7 @@ extension ConfigurationKey {
             "Whether administrators can copy the tree by HTTP.")
         ConfigurationKey(
             "networkBackup.enabled", .boolean(\.admin.servesBackups),
-            "Whether the superuser can copy the tree from the TLS client port, with `aviary backup`.",
+            "Whether `aviary backup` can copy the tree over the network, once or with `--follow`.",
             default: "`admin.snapshot.enabled`", note: "Aviary's own key.")
         ConfigurationKey(
             "admin.rateLimiterIntervalInMS",
