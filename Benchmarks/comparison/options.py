@@ -31,7 +31,7 @@ workloads: {', '.join(WORKLOADS)}
 
 examples:
   Scripts/bench                             everything: about two and a half hours on a quiet machine
-  Scripts/bench --only headline             the summary at the top of the page: about 25 minutes
+  Scripts/bench --only headline             the summary at the top of the page: about 20 minutes
   Scripts/bench --quick                     everything, much shortened; its figures say nothing
   Scripts/bench --only connections,start    two sections
   Scripts/bench --only get,set --rounds 5   two workloads, for a look
