@@ -65,6 +65,16 @@ struct BackupLogTests {
         #expect(same(try recover(backup), RandomHistory.tree(after: entries).snapshot))
     }
 
+    @Test func `a backup that ends with a failed write resumes with the tree's digest`() throws {
+        let count = try #require(entries.lastIndex { $0.header.type == .error }) + 1
+        let backup = try emptyBackup()
+        var log = try resume(backup)
+        _ = append(entries[..<count], to: &log)
+        try log.roll()
+        let resumed = try resume(backup).cursor
+        #expect(resumed == (try StoredHistory(entries).cursor(after: count)))
+    }
+
     @Test func `entries that do not continue the backup are refused`() throws {
         var log = try resume(try emptyBackup())
         let results = [0..<5, 6..<9, 4..<9, 21..<25, 5..<9].map { append(entries[$0], to: &log) }

@@ -102,6 +102,30 @@ struct FeedReaderTests {
         #expect(member.refusal(of: unknown) == .diverged)
     }
 
+    @Test(arguments: [1, 1 << 20])
+    func `the cursor of a failed write has the tree's digest too`(batchBytes: Int) throws {
+        try #require(entries.contains { $0.header.type == .error })
+        let member = try StoredHistory(entries, every: 13)
+        let source = member.source()
+        var reader = FeedReader(after: member.cursor(after: 0), batchBytes: batchBytes)
+        var cursors: [FeedCursor] = []
+        while !reader.isCurrent(with: source) {
+            cursors += try reader.next(source, snapshots: member.files, logs: member.files)
+                .map(\.cursor)
+        }
+        #expect(cursors == (1...entries.count).map { member.cursor(after: $0) })
+    }
+
+    @Test func `a cursor of other transactions has diverged where this member has a failed write`()
+        throws
+    {
+        let other = try StoredHistory(StoredHistory.threeEpochs(seed: 2))
+        let member = try StoredHistory(entries)
+        let counts = (5..<entries.count).filter { entries[$0 - 1].header.type == .error }
+        try #require(!counts.isEmpty)
+        for count in counts { #expect(member.refusal(of: other.cursor(after: count)) == .diverged) }
+    }
+
     @Test func `another history id has diverged, unless it was drawn after the cursor`() throws {
         var member = try StoredHistory(entries, from: 10)
         member.history = HistoryID(value: 5, epoch: 1)

@@ -36,38 +36,36 @@ package struct BackupLog<Files: FileSystem & ~Copyable>: ~Copyable {
     /// - Throws: `missing` if the files end before the mark.
     package init(resuming files: consuming Files, from marked: FeedCursor) throws(StorageError) {
         let promised = try SelfContainedMark.end(in: files)
-        let last = try Self.cutTail(after: promised ?? .zero, in: &files)
-        let reached = max(
-            last?.header.zxid ?? .none, try SnapshotFile.all(in: files).last?.zxid ?? .none)
+        let last = try Self.cutTail(after: promised ?? .zero, history: marked.history, in: &files)
+        let reached = max(last?.zxid ?? .none, try SnapshotFile.all(in: files).last?.zxid ?? .none)
         try SelfContainedMark.check(reached, reaches: promised, in: files)
         for entry in try files.list() where SnapshotFile(unfinished: entry) != nil {
             try files.remove(entry.name)
         }
         cursor = marked
-        if let last, last.header.zxid > marked.zxid {
-            cursor = FeedCursor(
-                history: marked.history, zxid: last.header.zxid, digest: last.treeDigest)
-        }
+        if let last, last.zxid > marked.zxid { cursor = last }
         log = TransactionLog(
             files: files, preallocateBytes: 0, sizeLimitBytes: 0, lastZxid: reached)
     }
 
-    /// - Returns: the last intact entry. Nothing is cut if that is before `promised`.
+    /// - Returns: the position of the last intact entry. Nothing is cut if that is before `promised`.
     private static func cutTail(
-        after promised: Zxid, in files: inout Files
-    ) throws(StorageError) -> LogEntry? {
+        after promised: Zxid, history: UInt64, in files: inout Files
+    ) throws(StorageError) -> FeedCursor? {
+        let unknown = FeedCursor(history: history, zxid: .zero, digest: nil)
         for file in LogFile.sorted(try files.list()).reversed() {
             var reader = LogReader(file)
-            var (last, end): (LogEntry?, Int) = (nil, 0)
+            var (last, end): (FeedCursor?, Int) = (nil, 0)
             do throws(StorageError) {
                 let hasHeader = try reader.checkHeader(files)
                 while hasHeader, case .entry(let entry) = try reader.next(files) {
-                    (last, end) = (entry, reader.offset)
+                    last = FeedCursor(history: history, of: entry, after: last ?? unknown)
+                    end = reader.offset
                 }
             } catch {
                 if error.code != .corrupt { throw error }
             }
-            if last?.header.zxid ?? .none < promised, file.zxid <= promised { return last }
+            if last?.zxid ?? .none < promised, file.zxid <= promised { return last }
             guard let last else {
                 try files.removeDurably([file.name])
                 continue

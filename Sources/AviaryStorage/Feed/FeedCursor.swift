@@ -21,6 +21,21 @@ package struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
         fingerprint = digest.map(Self.fingerprint) ?? 0
     }
 
+    /// A later position at which the tree is the same as at `earlier`.
+    init(history: UInt64, zxid: Zxid, unchangedSince earlier: FeedCursor) {
+        (self.history, self.zxid, fingerprint) = (history, zxid, earlier.fingerprint)
+    }
+
+    /// The position of a transaction that directly follows `previous`.
+    init(history: UInt64, of entry: LogEntry, after previous: FeedCursor) {
+        let zxid = entry.header.zxid
+        if entry.header.type == .error {
+            self.init(history: history, zxid: zxid, unchangedSince: previous)
+        } else {
+            self.init(history: history, zxid: zxid, digest: entry.treeDigest)
+        }
+    }
+
     /// The position of the source's tree.
     package init(_ source: FeedSource) {
         self.init(history: source.history?.value ?? 0, zxid: source.zxid, digest: source.digest)
@@ -76,6 +91,7 @@ package struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
 
 extension LogEntry {
     /// The tree's digest after this transaction, if its leader recorded one that Aviary understands.
+    /// A failed write has none, and leaves the tree as it was.
     var treeDigest: UInt64? {
         digest.flatMap { $0.version == TxnDigest.currentVersion ? $0.treeDigest : nil }
     }

@@ -114,16 +114,17 @@ package struct FeedReader: Sendable {
     ) throws(FeedError) -> [Transaction] {
         var transactions: [Transaction] = []
         transactions.reserveCapacity(batch.entries.count)
-        for logged in batch.entries {
-            var reader = JuteReader(logged.payload.readableBytesSpan)
-            guard let entry = try? LogEntry(from: &reader) else { throw expired }
-            let cursor = FeedCursor(
-                history: source.history?.value ?? 0, zxid: logged.zxid, digest: entry.treeDigest)
-            transactions.append(Transaction(entry: entry, payload: logged.payload, cursor: cursor))
-        }
         var anchor: Anchor?
-        if let first = transactions.first, first.cursor.zxid <= cursor.zxid {
-            anchor = (first.cursor.zxid, transactions.removeFirst().entry.treeDigest)
+        let history = source.history?.value ?? 0
+        for logged in batch.entries {
+            if logged.zxid <= cursor.zxid {
+                anchor = (logged.zxid, try batch.lastChange.map(decode)?.treeDigest)
+                continue
+            }
+            let entry = try decode(logged.payload)
+            let own = FeedCursor(
+                history: history, of: entry, after: transactions.last?.cursor ?? cursor)
+            transactions.append(Transaction(entry: entry, payload: logged.payload, cursor: own))
         }
         // Without a later entry, the range ends at the start of an epoch.
         let next = transactions.first?.cursor.zxid ?? source.logged
@@ -135,13 +136,22 @@ package struct FeedReader: Sendable {
             guard try follows(transaction.cursor.zxid, last, source, snapshots) else {
                 throw expired
             }
-            last = (transaction.cursor.zxid, transaction.entry.treeDigest)
+            last.zxid = transaction.cursor.zxid
+            if transaction.entry.header.type != .error {
+                last.digest = transaction.entry.treeDigest
+            }
         }
         cursor =
             transactions.last?.cursor
-            ?? FeedCursor(history: cursor.history, zxid: next, digest: last.digest)
+            ?? FeedCursor(history: cursor.history, zxid: next, unchangedSince: cursor)
         position = batch.end
         return transactions
+    }
+
+    private func decode(_ payload: ByteBuffer) throws(FeedError) -> LogEntry {
+        var reader = JuteReader(payload.readableBytesSpan)
+        guard let entry = try? LogEntry(from: &reader) else { throw expired }
+        return entry
     }
 
     /// Whether no transaction lies between two points. Across epochs the zxids cannot tell, so the

@@ -121,8 +121,11 @@ extension LogHistory {
                 isBroken = true
                 return
             }
+            let isAfterGap = reached.map { !zxid.follows($0) } ?? false
             reached = zxid
             if zxid <= first {
+                if isAfterGap { batch.lastChange = nil }
+                if !Self.isFailedWrite(payload) { batch.lastChange = payload }
                 batch.entries.removeAll(keepingCapacity: true)
                 skippedBytes += exchange(&byteCounts.first, with: payload.readableBytes)
             }
@@ -134,6 +137,11 @@ extension LogHistory {
             }
             if zxid > first { byteCounts.rest += payload.readableBytes }
             isBroken = zxid >= first && byteCounts.first + byteCounts.rest > limitBytes ?? .max
+        }
+
+        private static func isFailedWrite(_ payload: ByteBuffer) -> Bool {
+            var reader = JuteReader(payload.readableBytesSpan)
+            return (try? TxnHeader(from: &reader))?.type == .error
         }
     }
 }

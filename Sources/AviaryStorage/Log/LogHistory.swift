@@ -18,6 +18,9 @@ package enum LogHistory {
     package struct Batch: Sendable {
         package var entries: [LoggedEntry] = []
         package var end: Position?
+        /// The last entry at or before the start of the range that is not a failed write, if the
+        /// scan has passed one. It has the tree's digest at that start.
+        var lastChange: ByteBuffer?
     }
 
     /// A position from which the next read can resume without searching its file. Valid until the
