@@ -120,10 +120,21 @@ struct FeedReaderTests {
         throws
     {
         let other = try StoredHistory(StoredHistory.threeEpochs(seed: 2))
-        let member = try StoredHistory(entries)
+        let oneLog = try StoredHistory(entries)
+        let shortLogs = try StoredHistory(entries, every: 1)
+        var files = shortLogs.files
+        for snapshot in try SnapshotFile.all(in: files).dropFirst() {
+            try files.remove(snapshot.name)
+        }
         let counts = (5..<entries.count).filter { entries[$0 - 1].header.type == .error }
         try #require(!counts.isEmpty)
-        for count in counts { #expect(member.refusal(of: other.cursor(after: count)) == .diverged) }
+        for count in counts {
+            for member in [oneLog, shortLogs, try StoredHistory(entries, from: count - 1)] {
+                #expect(member.refusal(of: other.cursor(after: count)) == .diverged)
+                let read = try member.read(after: member.cursor(after: count))
+                #expect(read == Array(entries[count...]))
+            }
+        }
     }
 
     @Test func `another history id has diverged, unless it was drawn after the cursor`() throws {

@@ -21,7 +21,10 @@ package struct FeedReader: Sendable {
     /// Everything up to here has been returned.
     package private(set) var cursor: FeedCursor
     private let batchBytes: Int
+    /// Nil until the first batch has shown that the cursor is of this log.
     private var position: LogHistory.Position?
+    /// How many logs the first batch begins before the cursor's, to get past failed writes.
+    private var earlierLogs = 0
     /// A search of the log that takes several steps, and the source at its start.
     private var search: (scan: LogHistory.Scan, source: FeedSource)?
 
@@ -85,6 +88,10 @@ package struct FeedReader: Sendable {
             return []
         case .finished(let batch):
             guard let batch else { throw expired }
+            if position == nil, batch.hasEarlierLogs, case .before? = batch.digestSource {
+                earlierLogs = 2 * earlierLogs + 1
+                return []
+            }
             return try take(batch, source, snapshots)
         }
     }
@@ -105,7 +112,7 @@ package struct FeedReader: Sendable {
         }
         return try LogHistory.Scan(
             range, batchBytes: batchBytes, limitBytes: nil, resumingAt: position,
-            mayLackEnds: true, in: logs
+            mayLackEnds: true, earlierLogs: position == nil ? earlierLogs : 0, in: logs
         ).step(in: logs)
     }
 
@@ -118,7 +125,7 @@ package struct FeedReader: Sendable {
         let history = source.history?.value ?? 0
         for logged in batch.entries {
             if logged.zxid <= cursor.zxid {
-                anchor = (logged.zxid, try batch.lastChange.map(decode)?.treeDigest)
+                anchor = (logged.zxid, try digest(at: batch.digestSource, snapshots))
                 continue
             }
             let entry = try decode(logged.payload)
@@ -146,6 +153,21 @@ package struct FeedReader: Sendable {
             ?? FeedCursor(history: cursor.history, zxid: next, unchangedSince: cursor)
         position = batch.end
         return transactions
+    }
+
+    /// The tree's digest at the anchor; nil if it was not recorded, or an earlier batch has checked it.
+    private func digest<Files: FileSystem & ~Copyable>(
+        at source: LogHistory.DigestSource?, _ snapshots: borrowing Files
+    ) throws(FeedError) -> UInt64? {
+        switch source {
+        case .entry(let payload): return try decode(payload).treeDigest
+        case .before(let first) where position == nil:
+            guard let snapshot = try Self.snapshots(in: snapshots, .zero...cursor.zxid).last,
+                snapshot.zxid >= first || first.follows(snapshot.zxid)
+            else { throw expired }
+            return snapshot.digest
+        case .before, nil: return nil
+        }
     }
 
     private func decode(_ payload: ByteBuffer) throws(FeedError) -> LogEntry {

@@ -37,9 +37,11 @@ extension LogHistory {
         ///     batch are not checked.
         ///   - mayLackEnds: the log may begin after the range does, and the range may end at the
         ///     start of an epoch. The caller then checks that nothing is missing at either end.
+        ///   - earlierLogs: how many logs to read before the one that has the start of the range.
         package init<Files: FileSystem & ~Copyable>(
             _ range: ClosedRange<Zxid>, batchBytes: Int, limitBytes: Int?,
-            resumingAt position: Position?, mayLackEnds: Bool = false, in files: borrowing Files
+            resumingAt position: Position?, mayLackEnds: Bool = false, earlierLogs: Int = 0,
+            in files: borrowing Files
         ) throws(StorageError) {
             precondition(batchBytes > 0, "each step makes progress")
             first = range.lowerBound
@@ -48,8 +50,11 @@ extension LogHistory {
             self.limitBytes = limitBytes
             self.mayLackEnds = mayLackEnds
             let all = try LogFile.settled(in: files).prefix { $0.zxid <= range.upperBound }
-            let start = all.lastIndex { $0.zxid <= range.lowerBound }
+            let start = all.lastIndex { $0.zxid <= range.lowerBound }.map {
+                max(0, $0 - earlierLogs)
+            }
             logs = all.dropFirst(start ?? (mayLackEnds ? 0 : all.count))
+            batch.hasEarlierLogs = (start ?? 0) > 0
             if let position, position.zxid == first, let log = logs.first,
                 log.name == position.file.name
             {
@@ -121,11 +126,14 @@ extension LogHistory {
                 isBroken = true
                 return
             }
-            let isAfterGap = reached.map { !zxid.follows($0) } ?? false
+            let isContiguous = reached.map(zxid.follows) ?? false
             reached = zxid
             if zxid <= first {
-                if isAfterGap { batch.lastChange = nil }
-                if !Self.isFailedWrite(payload) { batch.lastChange = payload }
+                if !Self.isFailedWrite(payload) {
+                    batch.digestSource = .entry(payload)
+                } else if !isContiguous {
+                    batch.digestSource = .before(zxid)
+                }
                 batch.entries.removeAll(keepingCapacity: true)
                 skippedBytes += exchange(&byteCounts.first, with: payload.readableBytes)
             }

@@ -18,9 +18,18 @@ package enum LogHistory {
     package struct Batch: Sendable {
         package var entries: [LoggedEntry] = []
         package var end: Position?
-        /// The last entry at or before the start of the range that is not a failed write, if the
-        /// scan has passed one. It has the tree's digest at that start.
-        var lastChange: ByteBuffer?
+        /// Nil if the scan has read no entry at or before the start of its range.
+        var digestSource: DigestSource?
+        /// Whether there are logs before the one in which the scan began.
+        var hasEarlierLogs = false
+    }
+
+    /// Where to find the tree's digest at the start of a range. A failed write has no digest.
+    enum DigestSource: Sendable {
+        /// The last entry that is not a failed write.
+        case entry(ByteBuffer)
+        /// From this zxid on there are only failed writes, and the scan has not read what precedes it.
+        case before(Zxid)
     }
 
     /// A position from which the next read can resume without searching its file. Valid until the
