@@ -1,6 +1,7 @@
 package import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
+import AviarySystem
 import AviaryWire
 import Zab
 
@@ -11,6 +12,7 @@ extension ServerConfiguration {
     package mutating func adoptStoredMembers() throws(LaunchError) -> ConfigurationWarning? {
         let message: String
         do throws(StorageError) {
+            try checkStandaloneData()
             guard let stored = try storedMembership(), stored.committed.members != ensemble?.members
             else { return nil }
             adopt(stored)
@@ -23,6 +25,20 @@ extension ServerConfiguration {
                 "lines may be overridden by stored members, which were not checked: \(error.finding)"
         }
         return ConfigurationWarning(noteOn: "server.N", in: file ?? "zoo.cfg", message)
+    }
+
+    /// - Throws: `misplaced` if a `zoo.cfg` that lists only this server would run it standalone on a
+    ///   member's data.
+    private func checkStandaloneData() throws(StorageError) {
+        guard ensemble == nil, listedEnsemble != nil, FileKind(snapshotDirectory) != .absent else {
+            return
+        }
+        let stored = try StoredMembership.load(from: PosixFiles(reading: snapshotDirectory))
+        do throws(StorageError) {
+            try checkStandaloneStart(on: stored)
+        } catch {
+            throw StorageError(.misplaced, error.message)
+        }
     }
 
     /// Adopts the membership that was stored with the data, including the client addresses in this
