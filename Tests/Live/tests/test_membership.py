@@ -1,6 +1,7 @@
 """Committed membership against configuration files that are stale, regenerated or copied."""
 
 import re
+import subprocess
 
 import harness
 from harness import rawclient
@@ -47,6 +48,10 @@ class Membership(DeploymentCase):
         self.grow()
         first = self.hosts[0]
         first.configure([first], "reconfigEnabled=true")
+        with self.assertRaises(subprocess.CalledProcessError) as check:
+            self.aviary("config", "check", first.configuration)
+        self.assertEqual(2, check.exception.returncode)
+        self.assertIn(b"set standaloneEnabled=false", check.exception.stderr)
         first.spawn()
         first.wait_for_log("set standaloneEnabled=false")
         self.assertIsNone(first.mode())
