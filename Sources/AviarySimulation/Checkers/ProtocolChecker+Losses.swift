@@ -25,6 +25,10 @@ extension ProtocolChecker {
 
     /// - Parameter replica: the contents of the new disk.
     mutating func replacesDisk(of member: Int, by replica: Replica) {
+        for leader in replicas.indices
+        where replicas[leader].epoch != nil && supports(member, leader) {
+            replicas[leader].formerSupporters.insert(member)
+        }
         lostDisks.append((member, replicas[member].durable))
         replicas[member] = replica
         mayLoseData(member)
@@ -93,6 +97,11 @@ extension ProtocolChecker {
         return true
     }
 
+    /// Whether a member counts for a leader's history in an election between two histories.
+    private func supports(_ member: Int, _ leader: Int) -> Bool {
+        shareOrigin(member, leader) && !replicas[member].wasEmptied
+    }
+
     private func loss(under leader: Int) -> Loss? {
         let log = replicas[leader].log
         let shared = ledger[ledger.common(history.end, log)].count
@@ -109,7 +118,9 @@ extension ProtocolChecker {
             }
             if isQuorum(founders) { return .founding }
         } else if shared == 0 || replicas[leader].restoredAt != restoredAt {
-            let rest = voters.filter { !shareOrigin($0, leader) || replicas[$0].wasEmptied }
+            let rest = voters.filter {
+                !supports($0, leader) && !replicas[leader].formerSupporters.contains($0)
+            }
             if !isQuorum(rest) { return .otherHistory }
         }
         return hadRollback ? .rollback : nil

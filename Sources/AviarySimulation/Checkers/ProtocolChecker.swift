@@ -86,6 +86,7 @@ struct ProtocolChecker {
         if leaders[epoch] != nil, hadRollback { reusedEpochs += 1 }
         leaders[epoch] = member
         replicas[member].epoch = epoch
+        replicas[member].formerSupporters = []
     }
 
     mutating func roleEnded(_ member: Int) { replicas[member].epoch = nil }

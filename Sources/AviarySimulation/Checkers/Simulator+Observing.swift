@@ -49,7 +49,7 @@ extension Simulator {
 
     private func establish(_ server: LiveServer) {
         server.leadsSince = now
-        server.lastContact = [:]
+        (server.lastContact, server.lastRevalidation) = ([:], [:])
         let hasOtherVoters = server.core.ensemble?.verifier.voters.count ?? 1 > 1
         server.inherited = hasOtherVoters ? Set(server.core.tree.sessions.keys) : []
         // A held connection is the only one of its session.

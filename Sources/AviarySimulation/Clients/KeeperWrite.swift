@@ -39,6 +39,24 @@ enum KeeperWrite {
         }
     }
 
+    /// Whether the deletes of a recursive removal may make a multi's transaction exceed `limit` bytes.
+    /// The server then refuses the removal as too large.
+    static func mayExceed(_ limit: Int, _ writes: [KeeperWrite]) -> Bool {
+        // Upper bounds for the simulator's short paths, with each part's header.
+        let (header, create, other) = (48, 56, 20)
+        var (byteCount, exceeds) = (header, false)
+        for write in writes {
+            switch write {
+            case .createIfNotExists(_, let data, _): byteCount += create + data.count
+            case .checkNotExists, .checkStat, .tryRemove: byteCount += other
+            case .removeRecursive(_, let count):
+                byteCount += other * (1 + Int(count))
+                exceeds = byteCount > limit
+            }
+        }
+        return exceeds
+    }
+
     /// Applies the write to a list of existing paths. This model is independent of the server's
     /// code.
     func apply(to paths: inout [Path]) throws(ZooKeeperError) {

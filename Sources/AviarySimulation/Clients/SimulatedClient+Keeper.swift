@@ -43,6 +43,9 @@ extension SimulatedClient {
         } catch {
             (expected, expectedFailure) = (before, error)
         }
+        if failure == .notEmpty, KeeperWrite.mayExceed(simulator.knobs.maximumFrameLength, writes) {
+            (expected, expectedFailure) = (before, .notEmpty)
+        }
         if failure != expectedFailure || expected.sorted() != Self.paths(in: model, at: zxid) {
             simulator.fail(
                 .writesLinearizable,

@@ -179,6 +179,8 @@ final class LiveServer {
     var seen = Zxid.none
     /// On a leader: the time of each session's last activity.
     var lastContact: [SessionID: Int64] = [:]
+    /// When a learner last asked to resume each session, unless that was refused.
+    var lastRevalidation: [SessionID: Int64] = [:]
     var leadsSince: Int64 = 0
     /// Sessions from earlier epochs whose clients have not connected to this leader or its
     /// learners.

@@ -141,7 +141,7 @@ extension Simulator {
             }
         case .revalidate(let session, _):
             statistics[.revalidations] += 1
-            server.lastContact[session] = now
+            server.lastRevalidation[session] = now
             server.inherited.remove(session)
         case .reclaim(let sessions, _): server.inherited.subtract(sessions.map(\.session))
         case .request(let request) where request.type == OpCode.createSession.rawValue:
@@ -159,7 +159,9 @@ extension Simulator {
         if knobs.hasExternalClients { return }
         let member = members[server.member]
         let timeout = Int64(knobs.sessionTimeoutMilliseconds) * 1000
-        let lastContact = max(server.lastContact[session] ?? server.leadsSince, server.leadsSince)
+        let lastContact = max(
+            server.lastContact[session] ?? 0, server.lastRevalidation[session] ?? 0,
+            server.leadsSince)
         let silence = member.clock.monotonic(at: now) - member.clock.monotonic(at: lastContact)
         note("\(member.id) lets \(session) expire, silent for \(silence / 1000) ms")
         checkDisconnected(session, timeout: timeout)

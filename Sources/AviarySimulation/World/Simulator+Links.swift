@@ -13,6 +13,9 @@ extension Simulator {
             send(notification, from: server.member, to: other)
         case .listen: if hasClosedPorts { listenLate(server) } else { listen(server) }
         case .sendToLearner(let message, let link):
+            if case .revalidated(let session, false) = message {
+                server.lastRevalidation[session] = nil
+            }
             if case .newLeader(let zxid, _) = message, !server.isMaster {
                 checker.leads(zxid.epoch, by: server.member)
             }
