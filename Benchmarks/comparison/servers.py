@@ -9,7 +9,7 @@ import subprocess
 import time
 
 import harness
-from harness import rawclient
+from harness import processors, rawclient
 
 SETTINGS = ('initLimit=10', 'syncLimit=5')
 LONGEST_START_SECONDS = 60
@@ -83,12 +83,18 @@ class Member(harness.Server):
 
     # The time of a start is measured by it.
     poll_seconds = 0.002
+    chooses_own_loops = True
 
     def __init__(self, command, directory, port):
         program, *words = shlex.split(command.replace('{port}', str(port)))
         os.makedirs(directory, exist_ok=True)
         super().__init__((), shlex.join([os.path.abspath(program) if '/' in program else program, *words]),
                          directory, port)
+
+    def see_processors(self, count):
+        is_java = harness.is_apache(self.template)
+        self.environment = ({'JAVA_TOOL_OPTIONS': f'-XX:ActiveProcessorCount={count}'} if is_java
+                            else processors.seeing(count))
 
     def spawn(self):
         self.began = time.monotonic()

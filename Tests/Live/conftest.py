@@ -21,10 +21,11 @@ def pytest_addoption(parser):
     parser.addoption("--server", help="the server's command, with {cfg} for its zoo.cfg, or `apache`")
     parser.addoption("--tls", action="store_true", help="connect clients over TLS")
     parser.addoption("--extensions", choices=harness.options.EXTENSION_MODES, help="Keeper's extensions (on)")
+    parser.addoption("--loops", help=harness.options.LOOPS_HELP)
 
 
 def pytest_configure(config):
-    os.environ.update(harness.options.variables(*map(config.getoption, ("server", "tls", "extensions"))))
+    os.environ.update(harness.options.variables(*map(config.getoption, ("server", "tls", "extensions", "loops"))))
     for name, meaning in groups.MARKERS.items():
         config.addinivalue_line("markers", f"{name}: {meaning}")
 

@@ -51,6 +51,8 @@ SUPER_USER = 'super:secret'
 SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest=super:lK75jTNcA+U9vtVEw5vB51mj/w4='
 LONGEST_START_SECONDS = 30.0
 
+# The tick is that of the packaged zoo.cfg. The rest departs from the defaults because servers share a machine with each
+# other and with all their clients, and tests read a server's state through four letter words.
 BASIC_SETTINGS = ('tickTime=2000', 'clientPortAddress=127.0.0.1', 'admin.enableServer=false',
                   'maxClientCnxns=0', '4lw.commands.whitelist=*')
 
@@ -161,6 +163,8 @@ class Server:
     poll_seconds = 0.01
     # The port that clients use with the option --tls. Four letter words still go to `port`.
     tls_port = None
+    # Whether it ignores the option --loops, and goes by the processors that it sees.
+    chooses_own_loops = False
 
     def __init__(self, settings=(), template=None, directory=None, port=None):
         """`settings` are lines of zoo.cfg; `directory` holds data of an earlier server."""
@@ -185,6 +189,8 @@ class Server:
         own = (f'dataDir={self.data}', f'clientPort={self.port}')
         given = {line.partition('=')[0] for line in settings}
         defaults = list(BASIC_SETTINGS)
+        if not self.chooses_own_loops and not is_apache(self.template):
+            defaults.append(run_options.loops_setting())
         if self.tls_port:
             defaults += [*run_options.tls_settings(self.tls_port), NETTY_FACTORY]
         if run_options.extensions() == 'off':

@@ -4,6 +4,7 @@
 --tls                  AVIARY_TEST_TLS: clients use a TLS-only port, with a certificate, as after `aviary init`
 --extensions MODE      AVIARY_TEST_EXTENSIONS: Keeper's extensions are `off`, `on` (the default), or `requested`
                        by every raw client in its first request, as ClickHouse does
+--loops COUNT          AVIARY_TEST_LOOPS: the client event loops of each Aviary server
 """
 
 import contextlib
@@ -16,6 +17,10 @@ from unittest import mock
 
 KEYS = pathlib.Path(__file__).resolve().parents[2] / "Fixtures/security"
 EXTENSION_MODES = ("off", "on", "requested")
+# What a server starts on five or more processors. The tests use it on smaller machines too.
+CLIENT_LOOPS = 4
+MAXIMUM_CLIENT_LOOPS = 64
+LOOPS_HELP = f"the client event loops of each Aviary server ({CLIENT_LOOPS})"
 STORE_PASSWORD = "aviary-test"
 # What users give Java's client for TLS; everything else keeps its default.
 JAVA_TLS_FLAGS = (
@@ -36,23 +41,35 @@ def extensions():
     return os.environ.get("AVIARY_TEST_EXTENSIONS", "on")
 
 
-def variables(server=None, tls=False, extensions=None):
+def client_loops():
+    return int(os.environ.get("AVIARY_TEST_LOOPS") or CLIENT_LOOPS)
+
+
+def loops_setting():
+    """The line of zoo.cfg. A server whose zoo.cfg is under test gets `processors.for_client_loops` instead."""
+    return f"clientEventLoops={client_loops()}"
+
+
+def variables(server=None, tls=False, extensions=None, loops=None):
     """The environment for these options."""
     if extensions not in (None, *EXTENSION_MODES):
         sys.exit(f"--extensions takes one of {', '.join(EXTENSION_MODES)}")
-    chosen = {"AVIARY_TEST_SERVER": server, "AVIARY_TEST_EXTENSIONS": extensions}
+    if loops is not None and str(loops) not in map(str, range(1, MAXIMUM_CLIENT_LOOPS + 1)):
+        sys.exit(f"--loops takes 1 to {MAXIMUM_CLIENT_LOOPS}")
+    chosen = {"AVIARY_TEST_SERVER": server, "AVIARY_TEST_EXTENSIONS": extensions, "AVIARY_TEST_LOOPS": loops}
     if tls:
         # Aviary's commands and RecipePeer read the last two.
         chosen |= {"AVIARY_TEST_TLS": "1", "AVIARY_CA": f"{KEYS}/ca.pem", "AVIARY_CERT": f"{KEYS}/client.pem"}
         # Otherwise kazoo parses all of the system's CAs for each connection.
         chosen["SSL_CERT_FILE"] = f"{KEYS}/ca.pem"
-    return {name: value for name, value in chosen.items() if value}
+    return {name: str(value) for name, value in chosen.items() if value}
 
 
-def take_from_command_line():
+def take_from_command_line(names=("server", "extensions", "loops", "tls")):
     """Moves the options from `sys.argv` to the environment."""
     given = {}
-    for name, word_count in (("server", 2), ("extensions", 2), ("tls", 1)):
+    for name in names:
+        word_count = 1 if name == "tls" else 2
         if f"--{name}" in sys.argv:
             at = sys.argv.index(f"--{name}")
             given[name] = sys.argv[at : at + word_count][-1]

@@ -49,6 +49,13 @@ class Client:
 
 class LeaderKill(unittest.TestCase):
     def test_clients_keep_their_sessions_ephemeral_nodes_and_acknowledged_writes(self):
+        self.assert_clients_survive()
+
+    def test_they_also_do_with_the_single_event_loop_of_a_small_machine(self):
+        with harness.options.applied(loops=1):
+            self.assert_clients_survive()
+
+    def assert_clients_survive(self):
         ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
         self.addCleanup(ensemble.stop)
         late = ensemble[2]
