@@ -26,6 +26,12 @@ def subtree(server, path):
     }
 
 
+def wait_until_synced(backup, zxid):
+    """Waits until the continuous backup in this directory has marked the zxid as synced."""
+    mark = backup / "version-2/self-contained"
+    wait_until(lambda: mark.exists() and int(re.search(r"0x(\w+)", mark.read_text())[1], 16) >= zxid, 60)
+
+
 class Mirror(threading.Thread):
     """Runs the reader that docs/changes.md prints."""
 

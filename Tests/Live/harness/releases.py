@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 
 import harness
-from harness import control_plane, ensembles, rawclient
+from harness import control_plane, ensembles, feed, processors, rawclient
 
 # Stands for a member's folder in the zoo.cfg that it rewrote, where the path is absolute.
 FOLDER = "@FOLDER@"
@@ -30,6 +30,7 @@ class Member(ensembles.Member):
     def __init__(self, folder, port):
         self.identity, self.kind = folder.name, ensembles.AVIARY
         self.template = harness.server_template()
+        self.environment = processors.for_client_loops()
         self.owned, self.process = False, None
         self.directory, self.data = folder, folder / "data"
         self.configuration, self.log = folder / "zoo.cfg", folder.with_name(f"{folder.name}.log")
@@ -95,6 +96,12 @@ def served_tree(member):
             return [read_tree(client)]
 
     return harness.wait_until(attempt, ensembles.LONGEST_WAIT_SECONDS, f"that {member.hosts} answers")[0]
+
+
+def changed_nodes(member, *position):
+    """The feed's lines that name a node, from a position up to now."""
+    text = aviary("changes", "/", "--once", *position, "--server", member.hosts, *feed.SUPER)
+    return [line for line in map(json.loads, text.splitlines()) if "path" in line]
 
 
 def chart_facts(values):

@@ -38,8 +38,7 @@ class BackupCase(FeedCase):
         """Creates a node, and waits until the backup has marked it as synced."""
         client = server.client()
         zxid = client.create(path, path.encode()).zxid
-        mark = self.backup / "version-2/self-contained"
-        wait_until(lambda: mark.exists() and int(re.search("0x(\\w+)", mark.read_text())[1], 16) >= zxid, 60)
+        feed.wait_until_synced(self.backup, zxid)
         client.close_session()
         return zxid
 

@@ -14,7 +14,7 @@ import tempfile
 import unittest
 
 import harness
-from harness import certificates, control_plane, ensembles, rawclient, releases
+from harness import certificates, control_plane, ensembles, feed, rawclient, releases
 from harness.marks import only_aviary
 from harness.private_network import private_network
 from harness.releases import aviary, served_tree, start
@@ -33,6 +33,9 @@ class ReleasedEnsemble(unittest.TestCase):
 
     def test_every_member_of_0_4_0_joins_and_serves_the_stored_tree(self):
         self.assert_serves_the_stored_tree(RELEASES / "0-4-0")
+
+    def test_every_member_of_0_5_0_joins_and_serves_the_stored_tree(self):
+        self.assert_serves_the_stored_tree(RELEASES / "0-5-0")
 
     def assert_serves_the_stored_tree(self, release):
         ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
@@ -230,6 +233,90 @@ class RecordingsOf040(Recordings):
             file.write_text(re.sub(r"(?m)^ssl\.crlFile=.*", setting, file.read_text()))
             shutil.copy(self.release / "revocations/revoked-clients", file.parent / "data")
         self.assertEqual(["app"], self.admitted(orders))
+
+
+class RecordingsOf050(RecordingsOf040):
+    release = RELEASES / "0-5-0"
+
+    def restored_backup(self):
+        server = harness.Server((harness.SUPER_DIGEST,))
+        aviary("data", "verify", self.folder / "backup")
+        aviary("restore", self.folder / "backup", server.configuration)
+        return server.start()
+
+    def test_a_continuous_backup_is_restored(self):
+        self.copy("continuous-backup")
+        self.assertEqual(self.tree("backup-tree.json"), served_tree(self.restored_backup()))
+
+    def test_a_continuous_backup_continues_without_a_gap(self):
+        self.copy("continuous-backup")
+        member, *others = self.members(1, 2, 3)
+        start(member, *others)
+        self.assert_serve(self.tree(), member, *others)
+        backup = feed.Command(self.scratch / "output", "backup", "--follow", self.folder / "backup", "--json",
+                              "--server", member.hosts, *feed.SUPER)
+        self.addCleanup(backup.kill)
+        feed.wait_until_synced(self.folder / "backup", member.client().create("/later").zxid)
+        backup.kill()
+        self.assertEqual(set(), {line["event"] for line in backup.lines()} & {"gap", "diverged", "setAside"})
+        # A backup that had started again would have this node only in a snapshot.
+        self.assertTrue(any(b"/missed" in log.read_bytes() for log in self.folder.glob("backup/version-2/log.*")))
+        self.assertEqual(served_tree(member), served_tree(self.restored_backup()))
+
+    def test_a_reader_resumes_from_its_cursor_file_at_every_member(self):
+        self.copy("continuous-backup")
+        members = self.members(1, 2, 3)
+        start(*members)
+        missed = list(map(json.loads, (self.folder / "missed.jsonl").read_text().splitlines()))
+        self.assertEqual("/missed", missed[0]["path"])
+        for member in members:
+            position = ("--cursor-file", shutil.copy(self.folder / "cursor", self.scratch))
+            for recorded, line in zip(missed, releases.changed_nodes(member, *position), strict=True):
+                # A later release may print more fields, and cursors of another form.
+                self.assertEqual(line | recorded | {"cursor": line["cursor"]}, line)
+            self.assertEqual([], releases.changed_nodes(member, *position))
+
+    def test_members_with_a_torn_batch_wait_for_the_voter_that_has_it(self):
+        self.copy("torn-batch")
+        intact, *torn = self.members(1, 2, 3)
+        for member in torn:
+            member.spawn()
+        harness.wait_until(lambda: "power failure" in torn[0].try_words("wait"), ensembles.LONGEST_WAIT_SECONDS)
+        start(intact)
+        self.assert_serve(self.tree(), intact, *torn)
+
+    def test_an_accepted_loss_lets_the_remaining_voters_go_on(self):
+        self.copy("lost-voters")
+        members = self.members(1, 2)
+        start(*members)
+        self.assert_serve(self.tree(), *members)
+
+    def test_stored_supporters_keep_keepers_extensions_on_while_a_member_is_missing(self):
+        self.copy("log-directory")
+        members = self.members(1, 2)
+        start(*members)
+        self.assertEqual([1, 1], [member.monitored("keeper_extensions") for member in members])
+
+    def test_the_stored_voters_of_the_last_leader_are_not_taken_for_corrupt(self):
+        self.copy("log-directory")
+        members = self.members(1, 2)
+        intact, control = (member.data / "version-2/leader-voters" for member in members)
+        control.write_text(f"4 {intact.read_text()}")
+        start(*members)
+        harness.wait_until(lambda: "leader-voters" in members[1].log_text())
+        self.assertNotIn("leader-voters", members[0].log_text())
+
+    def test_a_migrated_configuration_serves_and_passes_its_check(self):
+        self.copy("migrated")
+        out = self.folder / "out"
+        for file in out.iterdir():
+            file.write_text(file.read_text().replace(releases.FOLDER, str(self.folder)))
+        (server,) = self.members(1)
+        server.configuration = out / "zoo.cfg"
+        start(server)
+        checks = json.loads(aviary("migrate", "check", out, "--json"))["checks"]
+        self.assertIn("login.sasl.app", [each["name"] for each in checks if each["same"]])
+        self.assert_serve(self.tree(), server)
 
 
 @only_aviary
