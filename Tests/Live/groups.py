@@ -5,13 +5,13 @@ import fnmatch
 # Files are named without `test_`.
 GROUPS = {
     "clients": """backlogs bursts c_client_suite clickhouse cshell differential edges expiry holders hostile_clients
-        javashell kazoo kazoo_suite long_steps memory_budget memory_limit next_release recipes service_faults tenants
-        uploads wire zkcli""",
-    "ensembles": """campaign_interrupts disk ensemble ensemble_faults ensemble_mixed ensemble_modes failover guarantees
-        health healing histories interop large_and_slow large_site lost_data membership mixed_bulk_load
+        javashell kazoo kazoo_suite long_steps machines memory_budget memory_limit next_release recipes service_faults
+        tenants uploads wire zkcli""",
+    "ensembles": """campaign_interrupts disk distances ensemble ensemble_faults ensemble_mixed ensemble_modes failover
+        guarantees health healing histories interop large_and_slow large_site lost_data membership mixed_bulk_load
         mixed_checker observers reconfig releases repair roundtrip short_campaigns smoke torture_checkers
         torture_clients""",
-    "tls": """certificate_commands certificate_files chains exposure init init_clients lifecycle member_security
+    "tls": """certificate_commands certificate_files chains exposure herds init init_clients lifecycle member_security
         tls_clients tls_records""",
     "kerberos": "kerberos kerberos_members login_files",
     "tools": """audit aviary_cshell bench changes command_line configurations continuous_backup crash_reports
@@ -38,7 +38,7 @@ NOT_IN_CI = """bench.AgainstApache bench.Workloads c_client_suite certificate_fi
     midonet_packets.Container midonet_packets.Download midonet_packets.Monitor kubernetes_backups
     migrate.Ensembles recipes.Recipes recovery_tools.FromInit restore.MixedMembers roundtrip.RoundTrip zkcli
     top.Large top.Secured changes.Faults.test_a_reader_continues_* continuous_backup.Faults.test_fifty_*
-    continuous_backup.Faults.test_the_loss_*"""
+    continuous_backup.Faults.test_the_loss_* herds differential.BesideApache.test_a_leader_kill_*"""
 
 MARKERS = {
     **dict.fromkeys(GROUPS, "a group of live tests"),

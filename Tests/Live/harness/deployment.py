@@ -1,24 +1,31 @@
 """An ensemble as it is deployed: default timeouts, a network namespace for each member, a separate log directory.
 
-The test's own namespace routes between the members, and partitions them by dropping packets.
+The test's own namespace routes between the members, and partitions them by dropping packets, or delays them.
 """
 
 import contextlib
 import pathlib
 import re
 import shlex
+import socket
 import subprocess
 import tempfile
+import types
 import unittest
 
 import harness
 from harness import process_faults, rawclient
+from harness.delay_line import DelayLine
 from harness.private_network import ADDRESS, private_network
 
 SYNC, RECONFIG = 9, 16
 WAIT_SECONDS = 60
 # The routing table of the test's own connections, once they bypass a narrowed link.
 CLIENT_ROUTES = 100
+# Plus the index of a delay line's device: the routing table that leads into it.
+DELAY_ROUTES = 1000
+# The test's own end of a route, for `delaying`.
+CLIENTS = types.SimpleNamespace(ip=ADDRESS)
 
 
 def ip(*commands, prefix=()):
@@ -38,7 +45,7 @@ def children(client):
 
 
 def routes(host, others):
-    """Both directions between a host and each of the others, for `dropping`."""
+    """Both directions between a host and each of the others, for `dropping` and `delaying`."""
     return [route for other in others for route in ((host, other), (other, host))]
 
 
@@ -67,7 +74,8 @@ class Host(harness.Server):
 
     def configure(self, members, *settings):
         lines = [f"dataDir={self.data}", f"dataLogDir={self.logs}", "tickTime=2000", "initLimit=10", "syncLimit=5",
-                 "preAllocSize=64", "admin.enableServer=false", "4lw.commands.whitelist=*"]
+                 "preAllocSize=64", "admin.enableServer=false", "4lw.commands.whitelist=*",
+                 harness.options.loops_setting()]
         self.configuration.write_text("\n".join([*lines, *(each.line for each in members), *settings, ""]))
 
     def run_apache(self, *flags):
@@ -95,7 +103,7 @@ class Host(harness.Server):
             subprocess.run([*prefix, "sh", "-c", loose], check=True)
         ip("link set eth1 up", f"route add {ADDRESS} dev eth1 src {self.ip}", prefix=self.enter_network)
         ip(f"route add {self.ip} dev {link} table {CLIENT_ROUTES}",
-           f"rule add iif lo to {self.ip} lookup {CLIENT_ROUTES}")
+           f"rule add pref 2000 iif lo to {self.ip} lookup {CLIENT_ROUTES}")
         self.has_client_link = True
 
     def snapshots(self):
@@ -152,6 +160,7 @@ class DeploymentCase(unittest.TestCase):
 
     host_count = 3
     has_real_timeouts = True
+    has_delayed = False
 
     def setUp(self):
         stack = contextlib.ExitStack()
@@ -193,6 +202,23 @@ class DeploymentCase(unittest.TestCase):
         ip(*(f"rule add {rule}" for rule in rules))
         yield
         ip(*(f"rule del {rule}" for rule in rules))
+
+    @contextlib.contextmanager
+    def delaying(self, routes, seconds):
+        """Delays TCP on each route, also on open connections. An end is a host, or CLIENTS."""
+        if not self.has_delayed:
+            # Rules for packets to the clients must precede the rule for local addresses.
+            ip("rule add pref 1000 lookup local", "rule del pref 0")
+            self.has_delayed = True
+        with DelayLine(seconds) as line:
+            table = DELAY_ROUTES + socket.if_nametoindex(line.name)
+            rules = [f"pref 998 iif {line.name} goto 1000"]
+            rules += [f"pref 999 from {source.ip} to {target.ip} ipproto tcp lookup {table}"
+                      for source, target in routes]
+            ip(f"link set {line.name} addrgenmode none", f"link set {line.name} txqueuelen 10000 up",
+               f"route add default dev {line.name} table {table}", *(f"rule add {rule}" for rule in rules))
+            yield line
+            ip(*(f"rule del {rule}" for rule in reversed(rules)))
 
     def aviary(self, *words):
         return subprocess.run([harness.BIN / "aviary", *words], check=True, capture_output=True, timeout=WAIT_SECONDS)
