@@ -263,7 +263,7 @@ class Server:
 
     def client(self, **options):
         if self.tls_port:
-            client = rawclient.RawClient(('127.0.0.1', self.tls_port), tls=run_options.tls_context(), **options)
+            client = rawclient.RawClient(('127.0.0.1', self.tls_port), tls=run_options.shared_tls_context(), **options)
         else:
             client = rawclient.RawClient(self.address, **options)
         if run_options.extensions() == 'requested':

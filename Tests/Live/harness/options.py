@@ -112,6 +112,12 @@ def tls_context(certificate="client.pem", version=None):
     return context
 
 
+@functools.cache
+def shared_tls_context():
+    """The default context, for clients that do not change it. Loading its key costs more than a handshake."""
+    return tls_context()
+
+
 def java_flags():
     return JAVA_TLS_FLAGS if uses_tls() else ()
 

@@ -4,7 +4,7 @@ import struct
 import unittest
 
 import harness
-from campaigns.differential import run, transcripts
+from campaigns.differential import failover, run, transcripts
 from campaigns.differential.plans import HABITS, ROLES, Plan
 from harness import operations, rawclient
 from harness.marks import needs_apache_39, only_aviary
@@ -69,8 +69,17 @@ class BesideApache(unittest.TestCase):
         with harness.options.applied(tls=True, extensions="requested"):
             self.assert_no_difference()
 
+    def test_a_leader_kill_in_the_middle_of_a_pipeline_changes_no_reply_or_event(self):
+        seeds = [seed * failover.SEEDS_PER_KILL for seed in SEEDS]
+        with harness.options.applied(tls=True):
+            outcomes = list(run.outcomes_with_kills(seeds, len(seeds)))
+        self.assert_all_equal(outcomes)
+        self.assertTrue(any(each.resubmitted_count for each in outcomes), "no kill met a request in flight")
+
     def assert_no_difference(self):
-        outcomes = list(run.outcomes(SEEDS, len(SEEDS)))
+        self.assert_all_equal(list(run.outcomes(SEEDS, len(SEEDS))))
+
+    def assert_all_equal(self, outcomes):
         differences = [f"seed {each.seed}: {each.difference}" for each in outcomes if each.difference]
         if differences:
             self.fail("\n".join(differences))

@@ -75,6 +75,12 @@ class Client:
         self.last_sent = self.last_progress = time.monotonic()
         # The body of each reply of the last pipeline, if they are kept.
         self.bodies = None
+        # See `after_sending`. The bytes are known once that request is in the output.
+        self.action = self.action_xid = self.bytes_before_action = None
+
+    def after_sending(self, index, action):
+        """Calls `action` as soon as the request at this index of the next pipeline has been sent."""
+        self.action, self.action_xid = action, self.raw.xid + 1 + index
 
     def run(self, requests, habit=PROMPT, until=lambda: True):
         """Returns when all requests are answered and `until()` holds."""
@@ -111,6 +117,8 @@ class Client:
             code, record = unsent.popleft()
             self.output += self.raw.encode(code, record)
             self.unanswered.append((self.raw.xid, code))
+            if self.raw.xid == self.action_xid:
+                self.bytes_before_action = len(self.output)
             self.is_closing = code == rawclient.CLOSE_SESSION
         is_silent = self.unanswered and self.may_wait_silently and habit.name == PROMPT.name
         interval = 2 * STUCK_SECONDS if is_silent else PING_SECONDS
@@ -141,6 +149,10 @@ class Client:
         self.offered_bytes = self.offered_bytes or min(valve.allowance(), 2 * SOCKET_BUFFER_BYTES)
         size = self.socket.send(self.output[: self.offered_bytes])
         self.offered_bytes = 0
+        if self.bytes_before_action:
+            self.bytes_before_action = max(0, self.bytes_before_action - size)
+            if not self.bytes_before_action:
+                self.action()
         del self.output[:size]
         valve.count(size)
         self.last_sent = time.monotonic()

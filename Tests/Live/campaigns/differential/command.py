@@ -5,6 +5,9 @@ prompt, slow or stalling, sends everything before it reads, or has a link that i
 Whatever Apache completes, Aviary must complete with the same replies, events and final tree, and no reply may
 wait for the client's next request or ping.
 
+With --kill-leaders, every fifth seed kills Aviary's leader in the middle of the writer's pipeline. That seed's clients
+are at the other members, and must get the replies and events of an undisturbed standalone Apache.
+
 The exit status is 1 if a seed differs, or if Apache completes too few for a comparison.
 """
 
@@ -31,11 +34,14 @@ def options_given():
     parser.add_argument("--seed", type=int, default=1, help="the first seed (1)")
     parser.add_argument("--count", type=int, default=1000, help="how many seeds (1000)")
     parser.add_argument("--jobs", type=int, default=20, help="seeds that run at a time (20)")
-    parser.add_argument("--control", action="store_true", help="compare Apache with itself, to check this test")
+    modes = parser.add_mutually_exclusive_group()
+    modes.add_argument("--kill-leaders", action="store_true", help="some seeds kill the leader; Apache runs standalone")
+    modes.add_argument("--control", action="store_true", help="compare Apache with itself, to check this test")
     # Importing `ensembles` has already taken these options from the command line.
     parser.add_argument("--server", help="the command of the server, with {cfg} for its configuration file")
     parser.add_argument("--tls", action="store_true", help="connect all clients over TLS")
     parser.add_argument("--extensions", choices=harness.options.EXTENSION_MODES, help="Keeper's extensions (on)")
+    parser.add_argument("--loops", help=harness.options.LOOPS_HELP)
     options = parser.parse_args()
     if options.count < 1 or options.jobs < 1:
         parser.error("--count and --jobs must be at least 1")
@@ -50,7 +56,14 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     began, seeds = time.monotonic(), range(options.seed, options.seed + options.count)
     equal = different = entries = 0
-    for outcome in run.outcomes(seeds, options.jobs, ensembles.APACHE_39 if options.control else ensembles.AVIARY):
+    resubmitted = []
+    if options.kill_leaders:
+        outcomes = run.outcomes_with_kills(seeds, options.jobs)
+    else:
+        outcomes = run.outcomes(seeds, options.jobs, ensembles.APACHE_39 if options.control else ensembles.AVIARY)
+    for outcome in outcomes:
+        if outcome.resubmitted_count is not None:
+            resubmitted.append(outcome.resubmitted_count)
         if outcome.apache_failure:
             print(f"Apache did not complete seed {outcome.seed}: {outcome.apache_failure}", flush=True)
         elif outcome.difference:
@@ -61,6 +74,9 @@ def main():
             entries += outcome.compared_entries
     seconds, cpu_seconds = time.monotonic() - began, sum(os.times()[:4])
     print(f"{len(seeds)} seeds, {entries} equal replies and events, {seconds:.0f} s, {cpu_seconds:.0f} s of CPU")
+    if options.kill_leaders:
+        print(f"{len(resubmitted)} leaders killed; after {sum(map(bool, resubmitted))} of the kills, "
+              f"{sum(resubmitted)} requests were submitted again")
     has_enough = equal + different >= MINIMUM_COMPARED_SHARE * len(seeds)
     if not has_enough:
         print(f"FAIL Apache completed only {equal + different} seeds")

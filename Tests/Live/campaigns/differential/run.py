@@ -3,18 +3,21 @@
 import concurrent.futures
 import contextlib
 import dataclasses
+import os
 import threading
 import time
+from unittest import mock
 
 import harness
-from campaigns.differential import transcripts
+from campaigns.differential import failover, transcripts
 from campaigns.differential.clients import Client, Incomplete
-from campaigns.differential.plans import SESSION_SECONDS, Plan
+from campaigns.differential.plans import ROLES, SESSION_SECONDS, Plan
 from harness import ensembles, operations, rawclient
 
-# The smallest ensemble that has every role. No member fails here, however busy the machine is.
+# The smallest ensemble that has every role.
 SIZE, OBSERVERS = 3, (3,)
-SETTINGS = ("syncLimit=120", "leaderTimeout=60000", "preAllocSize=16384")
+# The seeds saturate the machine, and a member that lags for that reason must not drop its clients.
+SETTINGS = ("syncLimit=120", "preAllocSize=16384")
 # Apache keeps all unread replies on its heap.
 APACHE_HEAP = "-Xmx1g"
 POLL_SECONDS, LONGEST_START_SECONDS = 0.5, 200
@@ -29,6 +32,8 @@ class Outcome:
     # Why there is nothing to compare with, if Apache did not complete the seed.
     apache_failure: str | None = None
     compared_entries: int = 0
+    # The writer's requests that its member submitted again; None if no leader was killed.
+    resubmitted_count: int | None = None
 
 
 @contextlib.contextmanager
@@ -52,6 +57,18 @@ def members_by_role(kinds):
         yield [{member.mode(): member for member in ensemble.members} for ensemble in started]
 
 
+@contextlib.contextmanager
+def standalone_apache():
+    """Yields one server for all roles. It only supplies the right replies, so it is spared TLS and syncs."""
+    settings = (*ensembles.SETTINGS, *SETTINGS, "forceSync=no")
+    with mock.patch.dict(os.environ, AVIARY_TEST_TLS=""):
+        server = harness.Server(settings, ensembles.APACHE_39_COMMAND.replace("-Xmx256m", APACHE_HEAP))
+    try:
+        yield dict.fromkeys(ROLES, server.start(LONGEST_START_SECONDS))
+    finally:
+        server.stop()
+
+
 def watch(client, part, is_ready, is_written):
     try:
         client.run(part.setup)
@@ -73,7 +90,7 @@ def read_tree(client, root):
     return paths
 
 
-def play(plan, members):
+def play(plan, members, kill=None):
     """Returns the entries of each transcript by its name."""
     with contextlib.ExitStack() as stack:
 
@@ -94,7 +111,8 @@ def play(plan, members):
                     watchers.append(connect(f"watcher {number}", part.role, seconds, separates_events=True))
                     futures.append(pool.submit(watch, watchers[-1], part, is_ready, is_written))
                     writer.run([], until=lambda is_ready=is_ready: is_ready.wait(0.1))
-                writer.run(plan.writer.pipeline, plan.writer.habit)
+                with kill.during(writer) if kill else contextlib.nullcontext():
+                    writer.run(plan.writer.pipeline, plan.writer.habit)
                 if not writer.is_closing:
                     writer.run([CLOSE])
             finally:
@@ -112,11 +130,10 @@ def play(plan, members):
     return found | {f"events of {client.name}": client.events.entries for client in watchers}
 
 
-def compare(seed, apache, aviary):
-    plan = Plan(seed)
+def compare(seed, plan, apache, aviary, kill=None):
     failures = (Incomplete, OSError, rawclient.Refused, harness.TooLong)
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
-        control, tested = (pool.submit(play, plan, members) for members in (apache, aviary))
+        control, tested = pool.submit(play, plan, apache), pool.submit(play, plan, aviary, kill)
     try:
         expected = control.result()
     except failures as error:
@@ -125,14 +142,35 @@ def compare(seed, apache, aviary):
         difference = transcripts.first_difference(expected, tested.result())
     except failures as error:
         difference = str(error)
-    return Outcome(seed, difference and f"{plan}\n  {difference}", None, sum(map(len, expected.values())))
+    title = f"{plan}, leader killed at request {kill.request_index}" if kill else plan
+    return Outcome(seed, difference and f"{title}\n  {difference}", None, sum(map(len, expected.values())),
+                   kill and kill.resubmitted_count)
+
+
+def in_parallel(run_seed, seeds, jobs):
+    pool = concurrent.futures.ThreadPoolExecutor(jobs)
+    try:
+        yield from pool.map(run_seed, seeds)
+    finally:
+        pool.shutdown(wait=False, cancel_futures=True)
 
 
 def outcomes(seeds, jobs, tested=ensembles.AVIARY):
     """Yields the outcome of each seed, in order."""
     with members_by_role((ensembles.APACHE_39, tested)) as (apache, aviary):
-        pool = concurrent.futures.ThreadPoolExecutor(jobs)
-        try:
-            yield from pool.map(lambda seed: compare(seed, apache, aviary), seeds)
-        finally:
-            pool.shutdown(wait=False, cancel_futures=True)
+        yield from in_parallel(lambda seed: compare(seed, Plan(seed), apache, aviary), seeds, jobs)
+
+
+def outcomes_with_kills(seeds, jobs):
+    """The same beside a standalone Apache, while some seeds kill Aviary's leader."""
+    def run_seed(seed):
+        plan = Plan(seed)
+        if not failover.kills_leader(seed):
+            return compare(seed, plan, apache, steady)
+        plan.writer, *plan.watchers = map(failover.with_long_session, (plan.writer, *plan.watchers))
+        with pool.kill_for(plan) as kill:
+            return compare(seed, plan, apache, kill.members, kill)
+
+    with (standalone_apache() as apache, members_by_role([ensembles.AVIARY]) as (steady,),
+          failover.EnsemblePool(seeds, SETTINGS) as pool):
+        yield from in_parallel(run_seed, seeds, jobs)
