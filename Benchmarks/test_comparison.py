@@ -65,6 +65,7 @@ def found(unit):
             'close-ephemerals': {'aviary': [row(5000)], 'apache': [row(9000), *FAILED]}},
             'large_close': {'nodes': 9000, 'servers': {
                 'aviary': {'gap_ms': 12.5, 'election': True, 'sessions': 3, 'sessions_lost': 1}}}},
+        'large-machine': {'workloads': {'get': each(), 'create': broken()}, 'floods': {'flood-reads': each(500)}},
         'etcd': {'set': {'aviary': [row(2.0)], 'etcd': [row(8.0) | {'load_cores': 0.25}]},
                  'get': {'aviary': [row(2.0)], 'etcd': FAILED}},
         'failover': {'kill': each(), 'freeze': each()},
@@ -77,7 +78,7 @@ def found(unit):
 
 def document(unit):
     machine = {'processor': 'P', 'cores': 2, 'memory_gib': 1, 'kernel': '6.1', 'file_system': 'ext4', 'java': '17'}
-    return {'unit': unit, 'quick': False, 'rounds': 3, 'seconds': 1.0, 'machine': machine,
+    return {'unit': unit, 'quick': False, 'rounds': 3, 'seconds': 1.0, 'machine': machine, 'processors': 16,
             'versions': {'aviary': '1.0', 'apache': '3.8.0'}, 'results': found(unit)}
 
 
@@ -115,8 +116,17 @@ class Page(unittest.TestCase):
     def test_a_unit_without_data_is_not_measured(self):
         text = self.write(['start'])
         parts = dict(re.findall(r'<!-- bench:(\S+) .*?-->\n(.*?)\n<!-- bench end -->', text, re.S))
-        self.assertEqual(set(UNITS) - {'start', 'headline'}, {unit for unit, part in parts.items() if part == 'Not measured.'})
+        self.assertEqual(set(UNITS) - {'start', 'headline', 'large-machine'},
+                         {unit for unit, part in parts.items() if part == 'Not measured.'})
         self.assertEqual(len(overview.FIGURES), parts['summary'].count('| not measured |'))
+
+    def test_the_large_machine_has_one_section_which_names_the_real_cores(self):
+        self.assertNotIn('bench:large-machine', self.write([]))
+        text = self.write(['large-machine'])
+        self.assertRegex(text, 'sees 16 processors.*share 2 real cores')
+        self.assertIn('| floods reads | 1 | 1 |', text)
+        with open(pages.write(self.out, self.out)) as f:
+            self.assertEqual(text, f.read())
 
     def test_the_page_in_docs_is_what_its_json_files_give(self):
         shutil.copytree(os.path.join(DOCS, 'benchmarks'), os.path.join(self.out, 'benchmarks'))
@@ -332,13 +342,18 @@ class CommandLine(unittest.TestCase):
         with self.assertRaises(SystemExit), contextlib.redirect_stderr(io.StringIO()):
             parse(['--server', 'old=old server {cfg}', '--out', DOCS])
 
+    def test_a_third_server_of_the_large_machine_is_measured_but_not_published(self):
+        chosen = parse(['--only=large-machine', '--server=aviary', '--server=apache', '--server=old=x', '--out', DOCS])
+        self.assertEqual([*SERVERS, 'old'], list(chosen.servers))
+        self.assertEqual({'get': each()}, results.without({'get': each(servers=chosen.servers)}, chosen.unpublished))
+
     def test_a_single_fault_stays_out_of_docs(self):
         self.assertNotEqual(DOCS, parse(['--fault', 'kill']).out)
 
     def test_other_servers_and_settings_stay_out_of_docs(self):
         chosen = parse(['--server', 'old=old server {cfg}', '--server', 'apache'])
         self.assertEqual({'old': 'old server {cfg}', 'apache': chosen.peer}, chosen.servers)
-        for words in (['--server', 'aviary'], ['--set', 'forceSync=no'], ['--nodes', '5']):
+        for words in (['--server', 'aviary'], ['--set', 'forceSync=no'], ['--nodes', '5'], ['--processors', '8']):
             self.assertNotEqual(DOCS, parse(words).out)
 
 

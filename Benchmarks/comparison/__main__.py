@@ -10,7 +10,7 @@ import tempfile
 from . import machine, options, pages, results
 from .bench import Bench
 from .progress import Progress, duration
-from .sections import UNITS, workloads
+from .sections import UNITS, large_machine, neighbours, workloads
 from .servers import Failed, Ports, raise_limits
 from .steal import StealMeter
 
@@ -80,7 +80,9 @@ def measure(unit, chosen, bench):
                 'versions': dict(bench.versions), 'steal': found.pop('steal', steal.share()),
                 'machine': machine.describe(bench.directory), 'results': found}
     document.update(found.pop('method', {}))
-    results.save(chosen.out, unit, document)
+    results.save(chosen.out, unit, results.without(document, chosen.unpublished))
+    if unit == large_machine.UNIT:
+        write_json(chosen, document)
     page = pages.write(chosen.out, options.DOCS)
     bench.progress.line(f'{unit}: {duration(seconds)}; written to {page}')
     print(pages.summary(document), flush=True)
@@ -90,14 +92,25 @@ def measure(unit, chosen, bench):
 def look(chosen, bench):
     """Some workloads, shown and not written."""
     bad, rows = [], {}
+    floods = [name for name in chosen.workloads if name in neighbours.FLOODS]
+    names = [name for name in chosen.workloads if name not in floods]
     for topology in ('single', 'ensemble') if chosen.topology == 'both' else (chosen.topology,):
-        found = rows[topology] = workloads.measure(bench, topology, chosen.workloads)
-        print(pages.summary({'unit': f'workloads-{topology}', 'results': found}), flush=True)
+        found = rows[topology] = {}
+        if names:
+            found |= workloads.measure(bench, topology, names)
+            print(pages.summary({'unit': f'workloads-{topology}', 'results': found}), flush=True)
+        if floods:
+            found |= neighbours.measure_floods(bench, topology, floods)
+            print(pages.neighbours.floods({name: found[name] for name in floods}), flush=True)
         bad += results.complaints(found, topology)
+    write_json(chosen, rows)
+    return bad
+
+
+def write_json(chosen, rows):
     if chosen.json:
         with open(chosen.json, 'w') as f:
             f.write(results.text(rows) + '\n')
-    return bad
 
 
 if __name__ == '__main__':

@@ -15,6 +15,7 @@ class Bench:
         self.servers = options.servers  # name and command, in the order of the columns
         self.rounds, self.seconds, self.is_quick = options.rounds, options.seconds, options.quick
         self.warm_up_seconds = min(LONGEST_WARM_UP_SECONDS, self.seconds)
+        self.processors = options.processors
         self.ports, self.progress = ports, progress
         self.directory = directory
         self.tools = Tools(directory)
@@ -34,6 +35,9 @@ class Bench:
     def ensemble(self, name, command, size, folder, start=True, settings=(), **more):
         ensemble = Ensemble(name, command, size, folder, self.ports, [*self.options.set, *settings], **more)
         self.started.append(ensemble)
+        if self.processors:
+            for member in ensemble.members:
+                member.see_processors(self.processors)
         if start:
             ensemble.start()
             self.note_version(ensemble)

@@ -6,8 +6,9 @@ import pathlib
 import harness
 from harness.tls import KEYS
 
-from .sections import SECTIONS, UNITS
+from .sections import SECTIONS, UNITS, large_machine
 from .sections.failover import FAULTS
+from .sections.neighbours import FLOODS
 from .sections.workloads import WORKLOADS
 from .servers import apache_command
 
@@ -22,15 +23,16 @@ Measures Aviary beside Apache ZooKeeper 3.9.5, etcd and the kernel's own cost, b
 and writes docs/benchmarks.md, with the raw numbers and the plots in docs/benchmarks/.
 
 Each unit writes its part when it is done, so they can be run one by one; the rest of the page stays.
-The names of workloads, as in --only get,set, are measured and shown, and nothing is written.
+The names of workloads and floods, as in --only get,set, are measured and shown, and nothing is written.
 """
 EPILOG = f"""\
 sections: {', '.join(SECTIONS)}
 units:    {', '.join(UNITS)}
 workloads: {', '.join(WORKLOADS)}
+floods:   {', '.join(FLOODS)}
 
 examples:
-  Scripts/bench                             everything: about two and a half hours on a quiet machine
+  Scripts/bench                             everything: about three hours on a quiet machine
   Scripts/bench --only headline             the summary at the top of the page: about 20 minutes
   Scripts/bench --quick                     everything, much shortened; its figures say nothing
   Scripts/bench --only connections,start    two sections
@@ -39,6 +41,10 @@ examples:
                                             two builds
   Scripts/bench --only mixed-90 --nodes 1000000 --set snapSizeLimitInKb=64 --json rows.json
                                             latency, peak memory and number of snapshots with a large tree
+  Scripts/bench --only get-1by1,flood-reads --processors 16
+                                            a workload and a flood, with the threads of a larger machine
+  Scripts/bench --only large-machine --out docs --server aviary --server apache --server 'old=old/aviary server {{cfg}}'
+                                            all of them; the page gets the first two servers, the terminal all
   Scripts/bench --render                    the page and the plots again, from the numbers that are there
 
 Needs cc, python3, java, the jars that `Tests/Live/run --only-install` installs, and Swift unless --aviary
@@ -53,12 +59,13 @@ def parser():
     p.add_argument('--topology', choices=('single', 'ensemble', 'both'), default='both',
                    help='what needs a server by itself, or several (default: both)')
     p.add_argument('--rounds', type=int, help='of each measurement (default: 5, with --quick 1); memory, start, '
-                   'site-start and gaps take at most 3, barriers and ten-million 1; headline takes at least 5')
+                   'site-start and gaps take at most 3, barriers and ten-million 1; headline and large-machine '
+                   'take at least 5')
     p.add_argument('--seconds', type=float, help='of load in a round (default: 3, with --quick 0.5); '
-                   'headline takes at least 5')
+                   'headline and large-machine take at least 5')
     p.add_argument('--quick', action='store_true', help='few points, small trees, one round')
     p.add_argument('--out', metavar='DIRECTORY', help='where benchmarks.md and benchmarks/ go (default: docs, '
-                   'with --quick, --server, --set, --nodes or --fault .build/bench); '
+                   'with --quick, --server, --set, --processors, --nodes or --fault .build/bench); '
                    'the prose comes from the page in docs')
     p.add_argument('--render', action='store_true', help='measure nothing')
     p.add_argument('--aviary', metavar='PATH', help='a program (default: the release build, which is made first)')
@@ -68,10 +75,13 @@ def parser():
                    'Aviary and the peer; ratios are of the first to the second. `apache` alone is the peer')
     p.add_argument('--set', action='append', default=[], metavar='KEY=VALUE', help='a further line of zoo.cfg, '
                    'unless a section sets that key')
+    p.add_argument('--processors', type=int, metavar='COUNT', help='Aviary and Apache see this many, while their '
+                   f"threads share the real ones (default: this machine's, for large-machine {large_machine.PROCESSORS})")
     p.add_argument('--nodes', type=int, default=0, help='fill the tree with this many nodes before the load, and count '
                    'the snapshots written during it')
     p.add_argument('--fault', choices=(*FAULTS, 'both'), default='both', help='for failover: what happens to the leader')
-    p.add_argument('--json', metavar='FILE', help='where the raw numbers of the named workloads go')
+    p.add_argument('--json', metavar='FILE', help='where the raw numbers of the named workloads and floods go, '
+                   'or those of large-machine')
     p.add_argument('--apache', type=pathlib.Path, default=harness.OTHER_JARS, metavar='DIRECTORY',
                    help='the jars of Apache ZooKeeper (default: ZOOKEEPER_JARS, or 3.9.5 as the tests install it)')
     p.add_argument('--etcd', default='etcd', metavar='PATH', help='for etcd: its program (default: etcd in PATH)')
@@ -86,12 +96,19 @@ def parser():
 def parse(arguments=None):
     p = parser()
     options = p.parse_args(arguments)
-    if options.server or options.set or options.nodes or options.fault != 'both':
+    if options.server or options.set or options.processors or options.nodes or options.fault != 'both':
         options.out = options.out or QUICK
     for name, full, quick in (('rounds', 5, 1), ('seconds', 3.0, 0.5), ('out', DOCS, QUICK)):
         if getattr(options, name) is None:
             setattr(options, name, quick if options.quick else full)
-    if options.server and os.path.realpath(options.out) == os.path.realpath(DOCS):
+    is_for_docs = os.path.realpath(options.out) == os.path.realpath(DOCS)
+    adds_builds = options.only == large_machine.UNIT and options.server[:2] == ['aviary', 'apache']
+    options.unpublished = [each.partition('=')[0] for each in options.server[2:]] if is_for_docs else []
+    if options.processors is not None and not 1 <= options.processors <= 1024:
+        p.error('--processors takes 1 to 1024')
+    if options.processors and is_for_docs:
+        p.error('with --processors, give --out another directory than docs')
+    if options.server and is_for_docs and not adds_builds:
         p.error('the page in docs compares no other builds; with --server, give --out another directory')
     if options.rounds < 1 or options.seconds < 0.1:
         p.error('--rounds takes 1 or more, and --seconds 0.1 or more')
@@ -115,12 +132,12 @@ def parse(arguments=None):
 def choose(options, p):
     """The units and the workloads that --only and --topology leave."""
     names = options.only.split(',') if options.only else SECTIONS
-    wrong = [n for n in names if n not in SECTIONS and n not in UNITS and n not in WORKLOADS]
+    wrong = [n for n in names if n not in SECTIONS and n not in UNITS and n not in WORKLOADS | FLOODS]
     if wrong:
         p.error(f'there is nothing called {", ".join(wrong)} to measure; --help lists what there is')
     units = [unit for unit, (section, topology, _) in UNITS.items()
              if (section in names or unit in names) and options.topology in (topology, 'both')]
-    workloads = [name for name in names if name in WORKLOADS]
+    workloads = [name for name in names if name in WORKLOADS | FLOODS]
     if not units and not workloads:
         p.error(f'nothing of {options.only} is measured with --topology {options.topology}')
     return units, workloads

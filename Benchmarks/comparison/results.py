@@ -26,6 +26,13 @@ def load(directory, unit):
         return None
 
 
+def without(value, servers):
+    """A document without the rows and versions of these servers."""
+    if not isinstance(value, dict):
+        return value
+    return {key: without(each, servers) for key, each in value.items() if key not in servers}
+
+
 def is_flat(value):
     inner = value.values() if isinstance(value, dict) else value
     return not any(isinstance(each, (dict, list)) for each in inner)

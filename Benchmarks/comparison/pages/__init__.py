@@ -8,8 +8,8 @@ import re
 
 from .. import results
 from ..sections import UNITS
-from . import (connections, etcd, failover, gaps, machine, memory, neighbours, overview, paper, reads, site, start,
-               ten_million, tls, workloads)
+from . import (connections, etcd, failover, gaps, large_machine, machine, memory, neighbours, overview, paper, reads,
+               site, start, ten_million, tls, workloads)
 from .tables import NOT_MEASURED
 
 PARTS = {
@@ -29,6 +29,7 @@ PARTS = {
     'site-start': site.start,
     'neighbours-single': neighbours.part,
     'neighbours-ensemble': neighbours.part,
+    'large-machine': large_machine.part,
     'gaps': gaps.part,
     'failover': failover.part,
     'etcd-single': etcd.part,
@@ -73,6 +74,9 @@ def write(out, docs):
         if unit == 'headline':  # Its figures are the summary.
             continue
         content = part(document, plots, machine.warning) if document else NOT_MEASURED
+        if unit == 'large-machine':
+            text = large_machine.place(text, document and content)
+            continue
         if document and unit in IN_APPENDIX:
             appendix += [f'## {unit}', part(document, Plots(), machine.warning)]
             introduction, *rest = content.split('\n\n')

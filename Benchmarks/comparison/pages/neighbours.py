@@ -29,6 +29,10 @@ def part(document: dict[str, Any], _plots: object) -> list[str]:
     return paragraphs + (large_close(results["large_close"]) if "large_close" in results else [])
 
 
+def floods(found: dict[str, Any]) -> str:
+    return listing({LABELS[key]: rows for key, rows in found.items()})
+
+
 def listing(found: dict[str, Any]) -> str:
     there = servers(found)
     head = ["neighbour", *(f"{name(server)} {title}" for server in there for _, title, _ in COLUMNS)]

@@ -2,8 +2,8 @@
 
 A module's measure(bench, topology) gives plain data, which JSON can hold; keys are strings.
 """
-from . import (connections, etcd, failover, gaps, headline, memory, neighbours, paper, reads, site, start, ten_million,
-               tls, workloads)
+from . import (connections, etcd, failover, gaps, headline, large_machine, memory, neighbours, paper, reads, site, start,
+               ten_million, tls, workloads)
 
 # name: (section, topology, what measures it)
 UNITS = {
@@ -23,6 +23,7 @@ UNITS = {
     'site-start': ('site', 'ensemble', site.measure_start),
     'neighbours-single': ('neighbours', 'single', neighbours.measure),
     'neighbours-ensemble': ('neighbours', 'ensemble', neighbours.measure),
+    'large-machine': ('large-machine', 'single', large_machine.measure),
     'gaps': ('gaps', 'single', gaps.measure),
     'failover': ('failover', 'ensemble', failover.measure),
     'etcd-single': ('etcd', 'single', etcd.measure),

@@ -9,7 +9,7 @@ import statistics
 import struct
 import subprocess
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
 import harness
@@ -165,11 +165,12 @@ class Site:
         return row if rate is None else row | {"load_ops_per_s": rate}
 
 
-def compare(bench: Bench, sites: list[Site], neighbour: str) -> dict[str, list[Row]]:
+def compare(bench: Bench, sites: list[Site], neighbour: str,
+            warm_up_seconds: float = WARM_UP_SECONDS) -> dict[str, list[Row]]:
     """A server that failed sits out the remaining rounds: it has no median, and may be down."""
     if neighbour in FLOODS:
         for site in sites:
-            site.measure(neighbour, min(WARM_UP_SECONDS, bench.seconds))
+            site.measure(neighbour, min(warm_up_seconds, bench.seconds))
     rows: dict[str, list[Row]] = {site.name: [] for site in sites}
     for number in range(1, bench.rounds + 1):
         for site in in_turn(sites, number):
@@ -224,13 +225,24 @@ def measure_large_close(bench: Bench) -> Row:
     return {"nodes": nodes, "servers": rows}
 
 
-def measure(bench: Bench, topology: str) -> Row:
-    """The quiet client's rows by neighbour and server, and for an ensemble the large close."""
-    nodes = bench.pick(NODES, 2_000)
+@contextlib.contextmanager
+def started_sites(bench: Bench, topology: str, nodes: int) -> Iterator[list[Site]]:
     with bench.folder("neighbours") as folder, contextlib.ExitStack() as stack:
         ensembles = [stack.enter_context(bench.ensemble(name, command, SIZES[topology], folder, heap=HEAP))
                      for name, command in bench.servers.items()]
-        sites = [Site(bench, ensemble, nodes) for ensemble in ensembles]
+        yield [Site(bench, ensemble, nodes) for ensemble in ensembles]
+
+
+def measure_floods(bench: Bench, topology: str, floods: Iterable[str]) -> Row:
+    """The quiet client's rows by flood and server."""
+    with started_sites(bench, topology, nodes=0) as sites:
+        return {each: compare(bench, sites, each, bench.warm_up_seconds) for each in floods}
+
+
+def measure(bench: Bench, topology: str) -> Row:
+    """The quiet client's rows by neighbour and server, and for an ensemble the large close."""
+    nodes = bench.pick(NODES, 2_000)
+    with started_sites(bench, topology, nodes) as sites:
         rows = {each: compare(bench, sites, each) for each in NEIGHBOURS}
     shares = [row["steal"] for each in TIMED for rounds in rows[each].values() for row in rounds
               if row["steal"] is not None]
