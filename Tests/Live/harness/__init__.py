@@ -22,7 +22,7 @@ import time
 import unittest
 
 from harness import options as run_options
-from harness import rawclient
+from harness import processors, rawclient
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.append(str(ROOT / 'Scripts' / 'support'))
@@ -150,6 +150,8 @@ def command_line(template, configuration):
 
 def launch(template, configuration, log, directory, **options):
     """The process of a server whose configuration file exists. `options` are those of Popen."""
+    if 'env' not in options and not is_apache(template):
+        options['env'] = os.environ | processors.for_client_loops()
     with open(log, 'ab') as output:
         return subprocess.Popen(command_line(template, configuration), cwd=directory,
                                 stdin=subprocess.DEVNULL, stdout=output, stderr=output, **options)

@@ -13,8 +13,10 @@ import shutil
 import subprocess
 
 import harness
+from harness import processors
 
 PATH = "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+PROCESSORS = "/processors.so"
 # By their path in the container.
 Mounts = dict[str, pathlib.Path]
 
@@ -45,7 +47,7 @@ class Images:
         base = {name: pathlib.Path(name) for name in ("/usr", "/bin", "/sbin", "/lib", "/lib64", "/dev")
                 if os.path.exists(name)} | {"/etc": self.etc}
         if image == "aviary":
-            return base | self.toolchain | {"/usr/local/bin": self.folder / "bin",
+            return base | self.toolchain | {"/usr/local/bin": self.folder / "bin", PROCESSORS: processors.library(),
                                             "/usr/local/bin/aviary": harness.BIN / "aviary"}
         if image != "apache":
             raise AssertionError(f"there is no image {image}")
@@ -100,8 +102,9 @@ class Container:
 
     def as_user(self, command: list[str]) -> list[str]:
         groups = "--clear-groups" if self.extra_group is None else f"--groups={self.extra_group}"
+        env = processors.env_command(PROCESSORS) if PROCESSORS in self.read_only else []
         return ["setpriv", f"--reuid={self.user}", f"--regid={self.group}", groups, "--no-new-privs",
-                "--bounding-set=-all", "--pdeathsig=keep", *command]
+                "--bounding-set=-all", "--pdeathsig=keep", *env, *command]
 
     def first_process(self) -> int | None:
         with contextlib.suppress(OSError, ValueError):

@@ -16,7 +16,7 @@ import ssl
 import subprocess
 
 import harness
-from harness import manual, process_faults, rawclient
+from harness import manual, process_faults, processors, rawclient
 from harness.background_writer import BackgroundWriter
 from harness.deployment import WAIT_SECONDS, DeploymentCase, Host, wait
 from harness.marks import needs_kazoo
@@ -72,6 +72,7 @@ class Machine(Host):
         names = [("localhost", "127.0.0.1"), *NAMES.values()]
         self.path("/etc/hosts").write_text("".join(f"{address} {name}\n" for name, address in names))
         shutil.copy(library, self.path("/run/faults.so"))
+        shutil.copy(processors.library(), self.path("/run/processors.so"))
         self.disk = process_faults.Conditions(self.path("/run/faults"), library)
         self.environment = {}
         self.template = self.unit(UNIT)
@@ -79,10 +80,11 @@ class Machine(Host):
     def unit(self, unit):
         """A command that runs the unit's ExecStart as its user, with its read-only directories."""
         assert unit["ProtectSystem"] == "full"
+        env = shlex.join(processors.env_command("/run/faults.so:/run/processors.so"))
         script = (
             f"mount --bind --read-only {self.root}/etc {self.root}/etc; exec chroot {self.root} "
             f"setpriv --reuid {unit['User']} --regid {unit['Group']} --init-groups --no-new-privs "
-            f"env LD_PRELOAD=/run/faults.so AVIARY_FAULTS=/run/faults {unit['ExecStart']}"
+            f"{env} AVIARY_FAULTS=/run/faults {unit['ExecStart']}"
         )
         return shlex.join([*self.enter, "unshare", "--mount", "sh", "-ec", script])
 

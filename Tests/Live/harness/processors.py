@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import tempfile
 
-from harness import options, process_faults
+from . import options, process_faults
 
 
 @functools.cache

@@ -11,7 +11,7 @@ import time
 import unittest
 
 import harness
-from harness import process_faults
+from harness import process_faults, processors
 from harness.deployment import DeploymentCase, Host, wait
 from harness.marks import FULL
 from harness.private_network import private_network
@@ -159,7 +159,8 @@ class Secured(unittest.TestCase):
         return ["--server", "localhost:2281", "--ca", f"{folder}/ca.pem", "--cert", f"{folder}/{client}.pem"]
 
     def start_server(self):
-        server = Process(self, harness.BIN / "aviary", "server", f"{self.folder}/localhost/zoo.cfg")
+        env = processors.env_command(processors.library())
+        server = Process(self, *env, harness.BIN / "aviary", "server", f"{self.folder}/localhost/zoo.cfg")
         wait(lambda: names("/", *self.options("admin")), "the server")
         return server
 

@@ -108,7 +108,7 @@ class OpenNetVMCase(unittest.TestCase):
         (first / 'data' / 'initialize').touch()
         (first / 'zoo.cfg').write_text('\n'.join((
             f'dataDir={first}/data', 'initLimit=10', 'syncLimit=5', 'tickTime=1000', 'standaloneEnabled=false',
-            'reconfigEnabled=true', harness.SUPER_DIGEST, line, '')))
+            'reconfigEnabled=true', harness.SUPER_DIGEST, harness.options.loops_setting(), line, '')))
         self.voter = self.start_server(first / 'zoo.cfg')
         self.addCleanup(self.kill_servers)
 

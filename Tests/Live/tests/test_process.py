@@ -33,7 +33,7 @@ class Process(unittest.TestCase):
         file = self.folder / 'zoo.cfg'
         own = (f'dataDir={data or self.folder / "data"}', f'clientPort={self.port}',
                'clientPortAddress=127.0.0.1')
-        file.write_text('\n'.join((*own, *lines)) + '\n')
+        file.write_text('\n'.join((*own, *lines, harness.options.loops_setting())) + '\n')
         return file
 
     def refused(self, *lines, data=None):
