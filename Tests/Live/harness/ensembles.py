@@ -38,8 +38,10 @@ TICK_MILLISECONDS = 500
 KEPT_MILLISECONDS = 300_000
 # A member without a leader holds a connection for a quarter of its session timeout.
 BRIEFLY_HELD_MILLISECONDS = 24_000
-SETTINGS = (f'tickTime={TICK_MILLISECONDS}', 'initLimit=60', 'syncLimit=20', 'leaderTimeout=4000',
-            'minSessionTimeout=400',
+# Departures from the defaults: the short tick, sessions and reaper interval spare tests long waits for an expiry, and
+# small logs are quick to copy and search. The limits have no default: syncLimit is the usual 10 s, and initLimit
+# allows for JVMs that start together. Comparing whole trees needs TTL nodes and a superuser.
+SETTINGS = (f'tickTime={TICK_MILLISECONDS}', 'initLimit=60', 'syncLimit=20', 'minSessionTimeout=400',
             f'maxSessionTimeout={KEPT_MILLISECONDS}', 'preAllocSize=256', 'extendedTypesEnabled=true',
             f'{REAPER}={REAPER_MILLISECONDS}', harness.SUPER_DIGEST)
 LONGEST_WAIT_SECONDS = 60.0

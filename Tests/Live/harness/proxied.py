@@ -10,6 +10,8 @@ import peers
 from harness import ensembles, rawclient
 
 TICK_MILLISECONDS = 500
+# Departures from the defaults: faults last seconds, and must outlast the limits, sessions and connection attempts.
+# Frequent snapshots meet more faults, and without purges all logs remain as evidence.
 SETTINGS = (f'tickTime={TICK_MILLISECONDS}', 'initLimit=10', 'syncLimit=4', 'minSessionTimeout=1000',
             'maxSessionTimeout=60000', 'preAllocSize=256', 'snapCount=3000', 'autopurge.purgeInterval=0',
             'cnxTimeout=1000')

@@ -93,7 +93,7 @@ class Modes(unittest.TestCase):
 
     def test_a_client_never_sees_its_zxid_go_back(self):
         """It moves to a member that has just been behind, and says what it has seen."""
-        ensemble = self.ensemble(4, observers=(4,), settings=('syncLimit=60', 'leaderTimeout=30000'))
+        ensemble = self.ensemble(4, observers=(4,))
         leader = ensemble.leader()
         client = leader.client(timeout_milliseconds=ensembles.KEPT_MILLISECONDS)
         done(client.create('/counter', b'0'))

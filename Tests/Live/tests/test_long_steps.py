@@ -12,7 +12,7 @@ SIZE = scenarios.MILLION if FULL else 20_000
 @only_aviary
 class LongSteps(unittest.TestCase):
     def survive(self, scenario):
-        scenario(self.enterContext(Stage(3, has_default_timeouts=FULL)), SIZE)
+        scenario(self.enterContext(Stage(3)), SIZE)
 
     def test_many_ttl_nodes_expire_together(self):
         self.survive(scenarios.ttl_nodes)

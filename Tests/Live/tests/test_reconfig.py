@@ -151,7 +151,7 @@ class Reconfigured(unittest.TestCase):
             self.assertEqual(set(), writer.missing(member))
 
     def test_the_leader_hands_over_only_to_a_voter_that_keeps_up(self):
-        ensemble = proxied.TorturedEnsemble([AVIARY] * 3, ('syncLimit=20', 'leaderTimeout=10000', harness.SUPER_DIGEST))
+        ensemble = proxied.TorturedEnsemble([AVIARY] * 3, ('syncLimit=20', harness.SUPER_DIGEST))
         self.addCleanup(ensemble.stop)
         ensemble.start()
         leader, slow = ensemble.leader(), ensemble.followers()[0]

@@ -46,7 +46,7 @@ def main():
     print(ROW.format("wait", "server CPU", "while"), flush=True)
     names, failed = options.only or scenarios.ALL, 0
     for name in names:
-        with Stage(options.members, has_default_timeouts=True, report=show) as stage:
+        with Stage(options.members, report=show) as stage:
             try:
                 scenarios.ALL[name](stage, round(options.factor * scenarios.MILLION))
             except (AssertionError, OSError, harness.TooLong, rawclient.Refused) as error:

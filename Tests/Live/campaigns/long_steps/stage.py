@@ -5,7 +5,6 @@ import dataclasses
 import json
 import os
 import pathlib
-import re
 import subprocess
 import sys
 import tempfile
@@ -36,16 +35,16 @@ class Measurement:
 class Stage(contextlib.ExitStack):
     """One server or an ensemble, and the clients of a scenario."""
 
-    def __init__(self, size, has_default_timeouts, report=lambda measurement: None):
+    def __init__(self, size, report=lambda measurement: None):
         super().__init__()
-        self.size, self.has_default_timeouts, self.report = size, has_default_timeouts, report
+        self.size, self.report = size, report
         self.quiet_clients = []
         self.descriptors = bulk.allow_many_connections()
 
     def start(self, *settings):
         folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="aviary-faults-")))
         self.clock = process_faults.Conditions(folder / "faults", process_faults.build(folder))
-        settings = (*SETTINGS, *settings, *(DEFAULT_TIMEOUTS if self.has_default_timeouts else ()))
+        settings = (*SETTINGS, *settings, *DEFAULT_TIMEOUTS)
         group = ensembles.Ensemble([ensembles.AVIARY] * self.size, (), settings) if self.size > 1 else None
         self.servers = group.members if group else [harness.Server(settings)]
         self.callback((group or self.servers[0]).stop)
@@ -53,8 +52,6 @@ class Stage(contextlib.ExitStack):
             server.environment = self.clock.environment
             server.admin_port = harness.free_port()
             text = server.configuration.read_text()
-            if self.has_default_timeouts:
-                text = re.sub(r"(?m)^leaderTimeout=.*\n", "", text)
             server.configuration.write_text(f"{text}admin.serverPort={server.admin_port}\n")
         (group or self.servers[0]).start()
         self.leader = self.servers[-1]
