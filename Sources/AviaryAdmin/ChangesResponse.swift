@@ -23,7 +23,9 @@ struct ChangesResponse: StreamOutput {
         }
         let query = FeedQuery(path: request.value("path"), after: request.value("after"))
         // The console's cookie does not count, since a stream would outlive the login.
-        let caller = Caller(remote: request.remote, identities: request.principal.own)
+        var principal = request.principal
+        principal.login = nil
+        let caller = principal.caller
         let start: @Sendable (any Channel, HTTPVersion) -> Void = { channel, version in
             let output = ChangesResponse(
                 channel: channel, version: version,

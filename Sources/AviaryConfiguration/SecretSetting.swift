@@ -13,7 +13,8 @@ package enum SecretSetting {
         {
             return true
         }
-        return ["password", "passwd", "secret", "superdigest", "token"].contains {
+        if key.hasSuffix("administrators") { return true }
+        return ["password", "passwd", "secret", "superdigest", "token", "digest:"].contains {
             key.contains($0)
         }
     }

@@ -88,12 +88,18 @@ package struct SecurityConfiguration: Sendable, Hashable {
     /// A warning if `superDigest` is malformed, so that nobody could log in as the superuser;
     /// otherwise nil.
     var superDigestProblem: String? {
-        guard let superDigest else { return nil }
-        let hash = superDigest.exposed.split(separator: ":", maxSplits: 1).dropFirst().first ?? ""
+        superDigest.flatMap { problem(ofDigest: $0.exposed, user: "super") }
+    }
+
+    /// Why no password matches `user:hash`; nil if one can.
+    ///
+    /// - Parameter user: the name to use in the advice.
+    func problem(ofDigest id: String, user: String = "USER") -> String? {
+        let hash = id.split(separator: ":", maxSplits: 1).dropFirst().first ?? ""
         if Base64.decode(String(hash))?.count == digestAlgorithm.byteCount { return nil }
         return
             "has no \(digestAlgorithm.rawValue) hash, so nobody can log in with it; make one with: "
-            + "printf super:PASSWORD | openssl dgst -\(digestAlgorithm.openSSLName) -binary | base64"
+            + "printf \(user):PASSWORD | openssl dgst -\(digestAlgorithm.openSSLName) -binary | base64"
     }
 
     /// Whether SASL is required but has no users, so that no client could authenticate.

@@ -6,7 +6,7 @@ extension ServerConfiguration {
     /// - Returns: the other keys that differ, sorted.
     package mutating func reload(from new: ServerConfiguration) -> [String] {
         core.tenants = new.core.tenants
-        feedGrants = new.feedGrants
+        privileges = new.privileges
         minimumLogLevel = new.minimumLogLevel
         origins.entries =
             origins.entries.filter { !Self.isReloadable($0.key) }
@@ -23,6 +23,6 @@ extension ServerConfiguration {
     }
 
     private static func isReloadable(_ key: String) -> Bool {
-        key == "minimumLogLevel" || key.hasPrefix("tenant.") || key.hasPrefix("feed.")
+        ["minimumLogLevel", "administrators"].contains(key) || key.hasPrefix("tenant.") || key.hasPrefix("feed.")
     }
 }

@@ -86,7 +86,7 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var security = SecurityConfiguration()
     package var encryption = EncryptionConfiguration()
     package var admin = AdminConfiguration()
-    package var feedGrants: [FeedGrant] = []
+    package var privileges = Privileges()
     /// The audit log's file; nil for the server's log.
     package var auditFile: String?
     /// Empty if the command line decides.

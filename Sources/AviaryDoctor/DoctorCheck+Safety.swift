@@ -3,7 +3,9 @@ import Zab
 
 /// Checks of access control, versions and certificates.
 extension DoctorCheck {
-    static let safety = [openRoot, openToAll, lockedOut, versions, certificates, revocations]
+    static let safety = [
+        openRoot, openToAll, openAdminPort, lockedOut, versions, certificates, revocations,
+    ]
 
     private static let logInRemedy =
         "log in as a user who may read the ACL of /, \(Diagnosis.waysToLogIn)"
@@ -33,8 +35,7 @@ extension DoctorCheck {
             return .missing(logInRemedy)
         }
         let isOpen = acl.contains { $0.identity.scheme == "world" && $0.permissions == .all }
-        // Only Apache's servers are affected: Aviary's admin server has no commands to download or
-        // restore a tree.
+        // Only Apache's servers are affected: `openAdminPort` examines Aviary's.
         let names = facts.members.filter { $0.isAdminOpen && $0.now.version?.isAviary == false }
         guard isOpen else { return .nothing }
         return .all(
@@ -46,6 +47,15 @@ extension DoctorCheck {
                         + "admin.restore.enabled=false; and give / an ACL."
                 )
             })
+    }
+
+    private static let openAdminPort = DoctorCheck.ofValues("open-admin-port") { member, _ in
+        guard member.now.value("admin_port_claimable") == 1 else { return nil }
+        return (
+            .serious,
+            "A client on another host can add itself to the ACL of /, and then read all data on the admin port of \(member.name).",
+            "Set administrators in zoo.cfg, and reload. With an empty value, only superusers are administrators."
+        )
     }
 
     private static let lockedOut = DoctorCheck("locked-out") { facts in

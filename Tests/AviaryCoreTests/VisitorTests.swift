@@ -22,27 +22,26 @@ struct VisitorTests {
         return harness
     }
 
-    @Test func `administrators are named in the ACL of the root, with all permissions`() {
+    @Test func `owners of the root are named in its ACL, with all permissions`() {
         let all = ACL(.all, "ip", "127.0.0.1")
         for acl in [[Self.everybodys], [Self.everybodys, all], [ACL(.read, "digest", "bob:HASH")]] {
             let harness = Self.harness(root: acl)
-            #expect(!harness.isAdministrator([Self.address, Self.bob]))
-            #expect(harness.isAdministrator([Self.address, .superUser]))
+            #expect(!harness.isRootOwner([Self.address, Self.bob]))
         }
         let harness = Self.harness(root: [Self.everybodys, Self.bobs])
-        #expect(harness.isAdministrator([Self.address, Self.bob]))
-        #expect(!harness.isAdministrator([Self.address]))
-        #expect(!harness.isAdministrator([Identity(scheme: "digest", id: "bob:OTHER")]))
+        #expect(harness.isRootOwner([Self.address, Self.bob]))
+        #expect(!harness.isRootOwner([Self.address]))
+        #expect(!harness.isRootOwner([Identity(scheme: "digest", id: "bob:OTHER")]))
         let parts = [
             ACL([.read, .write, .create], "digest", "bob:HASH"),
             ACL([.delete, .admin], "digest", "bob:HASH"),
         ]
-        #expect(Self.harness(root: parts).isAdministrator([Self.bob]))
+        #expect(Self.harness(root: parts).isRootOwner([Self.bob]))
     }
 
-    @Test func `skipACL makes nobody an administrator`() {
+    @Test func `skipACL makes nobody an owner of the root`() {
         let harness = Self.harness(root: [Self.everybodys]) { $0.skipACL = true }
-        #expect(!harness.isAdministrator([Self.address, Self.bob]))
+        #expect(!harness.isRootOwner([Self.address, Self.bob]))
     }
 
     @Test func `nodes whose ACL names a user are counted`() {
@@ -74,8 +73,8 @@ struct VisitorTests {
 }
 
 extension CoreHarness {
-    fileprivate func isAdministrator(_ identities: [Identity]) -> Bool {
-        core.isAdministrator(identities)
+    fileprivate func isRootOwner(_ identities: [Identity]) -> Bool {
+        core.isRootOwner(identities)
     }
 
     fileprivate func nodeCount(naming identities: [Identity]) -> Int {

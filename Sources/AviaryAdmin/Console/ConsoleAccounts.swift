@@ -68,9 +68,8 @@ struct ConsoleAccounts: Sendable {
 
     private func json(of principal: AdminPrincipal, _ request: AdminRequest) -> JSON {
         let names = principal.login?.identities ?? []
-        let (isAdministrator, nodeCount) = monitor.read { core in
-            (core.isAdministrator(principal.identities), core.nodeCount(naming: names))
-        }
+        let isAdministrator = monitor.isAdministrator(principal.caller)
+        let nodeCount = monitor.read { core in core.nodeCount(naming: names) }
         let snapshot = isAdministrator && settings.servesSnapshots
         return .object([
             ("user", (principal.login?.user).map { JSON.string($0) } ?? .null),

@@ -45,7 +45,11 @@ struct AdminPrincipal: Sendable {
         return login == nil ? ("Log in first.", .unauthorized) : nil
     }
 
-    var caller: Caller { Caller(remote: remote, identities: identities) }
+    var caller: Caller {
+        var caller = Caller(remote: remote, identities: identities)
+        caller.honorsRootACL = true
+        return caller
+    }
 }
 
 /// Authenticates every request to the admin server, by Apache's `Authorization` header, a client
@@ -76,9 +80,7 @@ struct Authenticator: Sendable {
     func refreshed(_ principal: AdminPrincipal, of request: AdminRequest) -> AdminPrincipal {
         var principal = principal
         principal.login = logins.login(of: request, at: Clock.now.monotonicMilliseconds)
-        let identities = principal.identities
-        principal.isAdministrator =
-            principal.isNamed && monitor.read { core in core.isAdministrator(identities) }
+        principal.isAdministrator = principal.isNamed && monitor.isAdministrator(principal.caller)
         return principal
     }
 

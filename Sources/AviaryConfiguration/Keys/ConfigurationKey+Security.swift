@@ -81,6 +81,10 @@ extension ConfigurationKey {
             "The SASL users, comma-separated, who alone may use `/` in a new ensemble.",
             example: "alice,bob", note: "Aviary's own key.")
         ConfigurationKey(
+            "administrators", .family,
+            "The [administrators](administrators.md) besides the superusers: `digest`, `sasl` or `x509` identities, with semicolons.",
+            example: "sasl:ops;x509:CN=ops,O=orders", note: "Aviary's own key.")
+        ConfigurationKey(
             "feed.*", .family,
             "An `identity` that may [follow the changes](changes.md#access) under a `path`.",
             example: "/app", note: "Aviary's own keys."

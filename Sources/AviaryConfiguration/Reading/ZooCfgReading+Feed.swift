@@ -30,7 +30,7 @@ extension ZooCfgReading {
                 throw refusal(
                     who, "can never match, since streams have no SASL; use x509 or digest")
             }
-            configuration.feedGrants.append(FeedGrant(identity, Path(top.value)))
+            configuration.privileges.grants.append(FeedGrant(identity, Path(top.value)))
         }
     }
 }

@@ -63,6 +63,7 @@ struct ZooCfgReading {
             }
         }
         try takeTenants(others.filter { $0.key.hasPrefix("tenant.") && last[$0.key] == $0 })
+        if let entry = last["administrators"] { try takeAdministrators(entry) }
         try takeFeedGrants(others.filter { $0.key.hasPrefix("feed.") && last[$0.key] == $0 })
     }
 
@@ -84,6 +85,7 @@ struct ZooCfgReading {
             if harmless != entry.value.lowercased() { throw refusal(entry, reason) }
         case .family where entry.key.hasPrefix("authProvider."): takeProvider(entry)
         case .family where ["tenant.", "feed."].contains(where: entry.key.hasPrefix): break
+        case .family where entry.key == "administrators": break
         case .family: configuration.security.superUsers.append(entry.value)
         }
     }

@@ -7,10 +7,21 @@ struct Authenticator: Sendable {
     /// See `ServerSettings.requiredSchemes`.
     let requiredSchemes: [ByteString]
     private var loginThrottle = LoginThrottle()
+    /// The `digest` identities of the superuser, the administrators and the grantees.
+    private(set) var configuredDigests: [Identity] = []
 
     init(_ authentication: Authentication, _ settings: ServerSettings) {
         self.authentication = authentication
         requiredSchemes = settings.requiredSchemes
+        adopt(Privileges())
+    }
+
+    mutating func adopt(_ privileges: Privileges) {
+        let superuser = authentication.digest?.superDigest.map {
+            [Identity(scheme: "digest", id: $0)]
+        }
+        configuredDigests =
+            (superuser ?? []) + privileges.identities.filter { $0.scheme == "digest" }
     }
 
     /// Handles an auth packet.

@@ -1,17 +1,21 @@
 import AviaryWire
 
-/// The digests that a server can verify: the superuser's, and any in the ACL of `/`.
+/// The digests that a server can verify: those of its configuration, and any in the ACL of `/`.
 struct KnownDigests: Sendable {
-    let superDigest: ByteString?
+    let configured: [Identity]
     let rootACL: [ACL]
 
     /// Whether a known user's digest is correct; nil for any other user.
+    ///
+    /// The ACL does not count for a configured user. A client could otherwise put its guesses there,
+    /// and try them without being throttled.
     func isCorrect(_ identity: Identity) -> Bool? {
-        let superuser = superDigest.map { [Identity(scheme: "digest", id: $0)] }
-        let known = (superuser ?? []) + rootACL.map(\.identity)
-        if known.contains(identity) { return true }
         let user = identity.digestUser
-        return known.contains { $0.digestUser == user } ? false : nil
+        if configured.contains(where: { $0.digestUser == user }) {
+            return configured.contains(identity)
+        }
+        guard rootACL.contains(where: { $0.identity.digestUser == user }) else { return nil }
+        return rootACL.contains { $0.identity == identity }
     }
 
     /// The identities without their password hashes. The digest scheme accepts any password, so a

@@ -28,9 +28,12 @@ extension ServerCore {
     package mutating func countRefusedCredential() { context.statistics.authFailures += 1 }
 
     var knownDigests: KnownDigests {
-        KnownDigests(
-            superDigest: authenticator.authentication.digest?.superDigest,
-            rootACL: tree.acl(of: .root))
+        KnownDigests(configured: authenticator.configuredDigests, rootACL: tree.acl(of: .root))
+    }
+
+    package mutating func adopt(_ privileges: Privileges) {
+        authenticator.adopt(privileges)
+        pipeline.adopt(privileges)
     }
 
     /// See `KnownDigests.isCorrect`.

@@ -1,24 +1,22 @@
 package import AviaryWire
 
-/// Lets an identity follow every change in a subtree, whatever its ACLs say.
+/// Lets an identity follow every change in a subtree. The nodes' ACLs cannot decide that: the log has
+/// none for a `setData`, and today's ACL would reveal earlier values.
 package struct FeedGrant: Hashable, Sendable {
-    private let identity: Identity
-    private let path: Path
+    package let identity: Identity
+    package let path: Path
 
     package init(_ identity: Identity, _ path: Path) {
         self.identity = identity
         self.path = path
     }
 
-    /// Whether a caller is an administrator, or has a grant that covers the path. The nodes' ACLs cannot
-    /// decide: the log has none for a `setData`, and today's ACL would reveal earlier values.
-    package static func permits(
-        _ identities: [Identity], toFollow path: Path, _ grants: [FeedGrant],
-        in core: borrowing ServerCore
-    ) -> Bool {
-        guard core.missingSchemes(of: identities).isEmpty else { return false }
-        if core.isAdministrator(identities) { return true }
-        let access = core.database.access
-        return grants.contains { path.isWithin($0.path) && access.matches($0.identity, identities) }
+    package func covers(_ subtree: Path, for identities: [Identity]) -> Bool {
+        guard subtree.isWithin(path) else { return false }
+        guard identity.scheme == "ip" else {
+            return identity.scheme == "world" || identities.contains(identity)
+        }
+        let range = IPRange(identity.id)
+        return identities.contains { $0.scheme == "ip" && range?.contains($0.id) == true }
     }
 }

@@ -18,6 +18,8 @@ struct WritePipeline: ~Copyable, Sendable {
         lastProposed = tree.lastProcessedZxid
     }
 
+    mutating func adopt(_ privileges: Privileges) { preparer.privileges = privileges }
+
     var count: Int { inFlight.count }
     var isEmpty: Bool { inFlight.isEmpty }
 

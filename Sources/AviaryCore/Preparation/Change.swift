@@ -13,7 +13,7 @@ extension WritePreparer {
         guard let parent = state(of: path.extracting(first: parentLength), in: tree) else {
             throw .noNode
         }
-        try checkAccess(to: parent, .delete, for: requester, in: tree)
+        try checkAccess(to: parent, .delete, writing: path, for: requester, in: tree)
         guard let node = state(of: path, in: tree) else { throw .noNode }
         try checkVersion(request.version, against: node.stat.version)
         if node.numChildren > 0 { throw .notEmpty }
@@ -55,7 +55,7 @@ extension WritePreparer {
         guard !request.path.isEmpty, let before = state(of: path, hash: hash, in: tree) else {
             throw request.path.isValidPath ? .noNode : .badArguments
         }
-        try checkAccess(to: before, .write, for: requester, in: tree)
+        try checkAccess(to: before, .write, writing: path, for: requester, in: tree)
         let length = request.data?.byteCount ?? 0
         var quota: QuotaTable.Place?
         if length != before.dataLength {

@@ -18,7 +18,7 @@ extension WritePreparer {
             let before = state(
                 of: request.path.extracting(first: parentLength), hash: hash, in: tree)
         else { throw .noNode }
-        try checkAccess(to: before, .create, for: requester, in: tree)
+        try checkAccess(to: before, .create, writing: request.path, for: requester, in: tree)
         let isEphemeral = code != .createContainer && code != .createTTL && mode.isEphemeral
         let parentCVersion = before.stat.cversion &+ 1
         let ttl = request.ttlMilliseconds ?? 0

@@ -28,7 +28,7 @@ extension WritePreparer {
         guard peer.canDecide(in: next) else { throw .newConfigNoQuorum }
         let path = ReservedPath.config.bytes
         guard let node = state(of: path.raw, in: tree) else { throw .noNode }
-        try checkAccess(to: node, .write, for: requester, in: tree)
+        try checkAccess(to: node, .write, writing: path.raw, for: requester, in: tree)
         let record = SetDataRecord(path: path.raw, data: next.text.bytes.raw, version: -1)
         entry.write(.reconfig, byteCount: record.byteCount) { record.write(to: &$0) }
     }

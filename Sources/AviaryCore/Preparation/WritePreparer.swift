@@ -23,6 +23,7 @@ extension RawSpan {
 struct WritePreparer: ~Copyable, Sendable {
     let settings: ServerSettings
     let access: AccessControl
+    var privileges = Privileges()
     var outstanding: OutstandingChanges
     var prepared = PreparedWrites()
     var growth = OutstandingGrowth()
@@ -134,6 +135,23 @@ extension WritePreparer {
     ) throws(ZooKeeperError) {
         if node.acl == .openToAll { return }
         try access.check(outstanding.acl(of: node, tree.acls), needed, requester.identities)
+    }
+
+    /// Checks a write that may be part of a change of the members.
+    ///
+    /// Deviation: administrators may write `/zookeeper/config` and its children, whatever their ACLs say.
+    @inline(__always)
+    func checkAccess(
+        to node: NodeState, _ needed: Permissions, writing path: RawSpan, for requester: Requester,
+        in tree: borrowing DataTree
+    ) throws(ZooKeeperError) {
+        do {
+            try checkAccess(to: node, needed, for: requester, in: tree)
+        } catch {
+            guard ReservedPath.describesMembers(path),
+                privileges.includesAdministrator(requester.identities)
+            else { throw error }
+        }
     }
 
     /// Records an outstanding change to a path.

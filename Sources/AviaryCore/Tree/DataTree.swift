@@ -269,6 +269,13 @@ package enum ReservedPath {
 
     static let prefix = zookeeper.bytes + [UInt8(ascii: "/")]
 
+    /// Whether a node is `/zookeeper/config` or one of its children.
+    static func describesMembers(_ path: RawSpan) -> Bool {
+        let bytes = config.bytes
+        if path.isEqual(to: bytes.raw) { return true }
+        return path.extracting(first: path.parentLength ?? 0).isEqual(to: bytes.raw)
+    }
+
     static func isUndeletable(_ path: RawSpan) -> Bool {
         path.isRoot || undeletable.contains { path.isEqual(to: $0.bytes.raw) }
     }

@@ -19,12 +19,9 @@ extension ServerCore {
 
     package var sasl: SASLPolicy { authenticator.authentication.sasl }
 
-    /// Whether the identities include the superuser, or the ACL of `/` names them with all
-    /// permissions. The default `world:anyone` entry makes nobody an administrator.
-    package func isAdministrator(_ identities: [Identity]) -> Bool {
-        identities.contains(.superUser)
-            || database.access.granted(tree.acl(of: .root), toNamed: identities)
-                .isSuperset(of: .all)
+    /// Whether the ACL of `/` gives the identities all permissions, in entries that name them.
+    package func isRootOwner(_ identities: [Identity]) -> Bool {
+        database.access.granted(tree.acl(of: .root), toNamed: identities).isSuperset(of: .all)
     }
 
     /// How many nodes have an ACL that names one of the identities.

@@ -99,16 +99,16 @@ package final class ChangeStream: Sendable {
     private static func refusal(
         of caller: Caller, _ format: FeedStream.Format, _ monitor: Monitor
     ) -> FeedError? {
-        let grants = format == .backup ? [] : monitor.reloadedSettings.withLock { $0.feedGrants }
-        let isPermitted = monitor.read {
-            FeedGrant.permits(caller.identities, toFollow: format.path, grants, in: $0)
-        }
+        let grants = format == .backup ? [] : monitor.reloadedSettings.withLock { $0.privileges.grants }
+        let isGranted = grants.contains { $0.covers(format.path, for: caller.identities) }
+        let isPermitted = monitor.read { $0.missingSchemes(of: caller.identities).isEmpty }
+            && (isGranted || monitor.isAdministrator(caller))
         switch format {
         case .backup where !isPermitted:
             return FeedError(
                 .forbidden,
                 "a continuous backup needs an administrator; check the certificate, or the password "
-                    + "against DigestAuthenticationProvider.superDigest")
+                    + "against the superuser's, or set administrators in zoo.cfg")
         case .backup where !monitor.settings.admin.servesBackups:
             return FeedError(
                 .forbidden, "network backups are disabled; set networkBackup.enabled=true")
@@ -116,7 +116,7 @@ package final class ChangeStream: Sendable {
             return FeedError(
                 .forbidden,
                 "following this path needs an administrator or a grant; check the login, or set "
-                    + "feed.NAME.identity and feed.NAME.path in zoo.cfg")
+                    + "administrators, or feed.NAME.identity and feed.NAME.path in zoo.cfg")
         case .backup, .changes: return nil
         }
     }

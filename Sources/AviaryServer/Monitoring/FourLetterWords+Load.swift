@@ -19,7 +19,7 @@ extension FourLetterWords {
         }
         guard
             allows(LoadQuery.word) || LocalDiagnosis.isAllowed(on: channel, monitor)
-                || monitor.read({ $0.isAdministrator(caller.identities) })
+                || monitor.isAdministrator(caller)
         else { return completion(ByteBuffer(string: Self.refusal(of: LoadQuery.word))) }
         let seconds = query.seconds ?? LoadQuery.defaultSeconds
         monitor.loadRecorder.report(seconds: seconds, for: channel) {

@@ -4,7 +4,7 @@ enum MetricHelp {
     static let own: Set<String> = [
         "data_dir_writable", "possible_data_loss", "leader_losses",
         "log_writable", "sequence_numbers_used_percent", "tls_certificate_days_left",
-        "tls_reload_failed", "audit_lines_dropped", "memory_limit_bytes",
+        "tls_reload_failed", "admin_port_claimable", "audit_lines_dropped", "memory_limit_bytes",
         "memory_tree_bytes", "memory_tree_limit_bytes", "memory_buffer_bytes",
         "memory_refused_writes_total", "memory_dropped_connections_total", "slow_requests_total",
         "election_held_connections_total", "election_closed_connections_total",
@@ -190,6 +190,8 @@ enum MetricHelp {
         "throttled_ops": "Requests refused because they had waited too long.",
         "tls_certificate_days_left":
             "Days until the first of the server's certificates or their CAs expires.",
+        "admin_port_claimable":
+            "1 if a client on another host can make itself an administrator of the admin port.",
         "tls_reload_failed": "1 while changed certificate files are refused.",
         "audit_lines_dropped": "Audit lines that could not be written since the start.",
         "tls_handshake_exceeded":

@@ -8,7 +8,10 @@ extension Metrics {
     /// Collects all metrics.
     ///
     /// - Parameter startedAt: in monotonic milliseconds.
-    init(_ driver: ServerDriver, _ configuration: ConfigurationText, startedAt: Int64) {
+    init(
+        _ driver: ServerDriver, _ configuration: ConfigurationText, startedAt: Int64,
+        isAdminPortClaimable: Bool
+    ) {
         self.init()
         text("version", AviaryVersion.zooKeeperText)
         let files = (open: OwnProcess.openFileCount, limit: OwnProcess.fileLimit)
@@ -27,6 +30,7 @@ extension Metrics {
         // These metrics are specific to Aviary.
         gauge("log_writable", driver.isLogWritable ? 1 : 0)
         gauge("data_dir_writable", driver.isDataDirWritable ? 1 : 0)
+        gauge("admin_port_claimable", isAdminPortClaimable ? 1 : 0)
         let loss = driver.possibleLoss
         gauge("possible_data_loss", loss == nil ? 0 : 1)
         if let loss { gauge("possible_data_loss_after_zxid", loss.rawValue) }

@@ -7,6 +7,8 @@ import Synchronization
 package struct Caller: Sendable {
     let remote: RemoteAddress
     let identities: [Identity]
+    /// Whether the ACL of `/` can make this caller an administrator, which holds only on the admin port.
+    package var honorsRootACL = false
 
     package init(remote: RemoteAddress, identities: [Identity]) {
         self.remote = remote

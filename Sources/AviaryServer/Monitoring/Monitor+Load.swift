@@ -16,7 +16,7 @@ extension Monitor {
 
     /// A report as a reader with these identities may see it. Takes the lock once for each path.
     package func redacted(_ report: LoadReport, for identities: [Identity]) -> LoadReport {
-        if read({ $0.isAdministrator(identities) }) { return report }
+        if currentSettings.privileges.includesAdministrator(identities) { return report }
         let reader = read {
             $0.missingSchemes(of: identities).isEmpty ? $0.reader(with: identities) : nil
         }

@@ -26,6 +26,7 @@ package final class Monitor: Sendable {
         loadRecorder = LoadRecorder(driver)
         reloadedSettings = Mutex(configuration.configuration)
         startedAt = Clock.now.monotonicMilliseconds
+        driver.enter { core, _, _ in core.adopt(configuration.configuration.privileges) }
     }
 
     package var settings: ServerConfiguration { configuration.configuration }
@@ -52,7 +53,11 @@ package final class Monitor: Sendable {
 
     package var uptimeMilliseconds: Int64 { Clock.now.monotonicMilliseconds - startedAt }
 
-    package var metrics: Metrics { Metrics(driver, configuration, startedAt: startedAt) }
+    package var metrics: Metrics {
+        let rootACL = read { $0.tree.acl(of: .root) }
+        let isClaimable = reloadedSettings.withLock { $0.isAdminPortClaimable(rootACL: rootACL) }
+        return Metrics(driver, configuration, startedAt: startedAt, isAdminPortClaimable: isClaimable)
+    }
 
     /// Resets the statistics. The totals reported to Prometheus are not reset.
     package func reset() {

@@ -144,6 +144,17 @@ class Refusals(FeedCase):
         for line in ("=changes\tznode=/app/below\tresult=success", "=backup\tznode=/\tresult=failure"):
             wait_until(lambda line=line: line in audit.read_text(), what=line)
 
+    def test_an_owner_of_the_root_has_no_stream_until_the_configuration_names_it(self):
+        server = self.standalone()
+        self.ends(0, "shell", "--server", server.hosts, *BOB, "setAcl", "/", "world:anyone:cdrwa,auth::cdrwa")
+        self.assertIn("administrators", self.changes(server, "/", code=2, login=BOB)[0]["message"])
+        self.ends(2, "backup", "--follow", "backup", "--server", server.hosts, *BOB)
+        with open(server.configuration, "a", encoding="utf-8") as file:
+            file.write(f"administrators={GRANT[0].partition('=')[2]}\n")
+        server.process.send_signal(signal.SIGHUP)
+        wait_until(lambda: "SIGHUP: reloaded" in server.log_text())
+        self.changes(server, "/", login=BOB)
+
     def test_an_incomplete_grant_stops_the_server(self):
         for lines in (GRANT[:1], (GRANT[0], "feed.bob.path=app"), ("feed.bob.identity=sasl:bob", GRANT[1]),
                       (*GRANT, "feed.bob.paths=/b")):

@@ -1,0 +1,57 @@
+import AviaryCore
+import AviaryWire
+
+/// The key `administrators`. Its messages number the entries, since an entry may hold a password.
+extension ZooCfgReading {
+    mutating func takeAdministrators(_ entry: PropertiesText.Entry) throws(ConfigurationError) {
+        var administrators: [Identity] = []
+        for (number, text) in zip(1..., Self.items(of: entry.value)) {
+            let scheme = text.prefix { $0 != ":" }
+            let identity = Identity(
+                scheme: ByteString(scheme), id: ByteString(text.dropFirst(scheme.count + 1)))
+            if let problem = problem(ofAdministrator: identity) {
+                throw refusal(entry, "is invalid: entry \(number) \(problem)")
+            }
+            administrators.append(identity)
+        }
+        configuration.privileges.administrators = administrators
+    }
+
+    /// Splits at semicolons, except those that a certificate's name has escaped.
+    private static func items(of list: String) -> [String] {
+        var items = [""]
+        var isEscaped = false
+        for character in list {
+            if character == ";", !isEscaped {
+                items.append("")
+            } else {
+                items[items.count - 1].append(character)
+            }
+            isEscaped = character == "\\" && !isEscaped
+        }
+        return items.map(\.trimmed).filter { !$0.isEmpty }
+    }
+
+    private func problem(ofAdministrator identity: Identity) -> String? {
+        let id = "\(identity.id)"
+        let others = id.split { $0 == "," || $0.isWhitespace }.dropFirst()
+        if others.contains(where: { ["digest:", "sasl:", "x509:"].contains(where: $0.hasPrefix) }) {
+            return "has several identities; separate them with semicolons"
+        }
+        if id.contains(" #") { return "has a comment, which needs a line of its own" }
+        let isPattern =
+            identity.scheme == "sasl"
+            && (id.contains { "*,:".contains($0) }
+                || id == configuration.security.letAnySaslUserDoX)
+        guard identity.isAuthenticated, identity.isWellFormed, !id.isEmpty, id == id.trimmed,
+            !isPattern
+        else {
+            return
+                "is not one exact identity; write digest:ops:HASH, sasl:ops or x509:CN=ops,O=orders"
+        }
+        if identity.scheme == "x509", let usual = X509Policy.usualForm(of: identity.id) {
+            return "matches no certificate; write x509:\(usual)"
+        }
+        return identity.scheme == "digest" ? configuration.security.problem(ofDigest: id) : nil
+    }
+}

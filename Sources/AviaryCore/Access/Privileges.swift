@@ -1,0 +1,28 @@
+package import AviaryWire
+
+/// The identities to which the configuration gives more than ACLs do. No client can change them.
+package struct Privileges: Hashable, Sendable {
+    /// The administrators besides the superusers; nil if the key `administrators` is not set.
+    package var administrators: [Identity]?
+    package var grants: [FeedGrant] = []
+
+    package init() {}
+
+    package func includesAdministrator(_ identities: [Identity]) -> Bool {
+        identities.contains { $0 == .superUser || administrators?.contains($0) == true }
+    }
+
+    /// The administrators and the grantees.
+    package var identities: [Identity] { (administrators ?? []) + grants.map(\.identity) }
+}
+
+extension Identity {
+    /// Whether a caller needs a password, a ticket or a key to have this identity.
+    package var isAuthenticated: Bool { ["digest", "sasl", "x509"].contains(scheme) }
+
+    /// The identity for a message, without a password's hash.
+    package var redactedText: String {
+        "\(scheme):"
+            + String(decoding: (digestUser ?? id).bytes.prefix(256), as: UTF8.self).onOneLine
+    }
+}
