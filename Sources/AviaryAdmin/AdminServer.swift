@@ -44,7 +44,7 @@ package struct AdminServer: AdminService {
                 let host = admin.address ?? "127.0.0.1"
                 let routes = AdminRoutes(
                     monitor: monitor, heartbeat: heartbeat,
-                    browserGuard: BrowserGuard(isLocal: isLoopback(host)),
+                    browserGuard: BrowserGuard(isLocal: isLoopback(host), configuration),
                     commandPath: admin.commandPath)
                 pendingAnswers = routes.pendingAnswers
                 channels += try await open(
@@ -54,7 +54,8 @@ package struct AdminServer: AdminService {
             if admin.servesMetricsApart {
                 let routes = AdminRoutes(
                     monitor: monitor, heartbeat: heartbeat,
-                    browserGuard: BrowserGuard(isLocal: isLoopback(admin.metricsHost)),
+                    browserGuard: BrowserGuard(
+                        isLocal: isLoopback(admin.metricsHost), configuration),
                     commandPath: nil)
                 let secure = try AdminTLS(forMetrics: configuration, on: group.next(), logger)
                 for port in Set([admin.metricsPort, admin.metricsSecurePort]).sorted()

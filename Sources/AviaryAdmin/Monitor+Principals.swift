@@ -27,17 +27,30 @@ extension Monitor {
 
     /// Hides metrics labelled with top-level node names from visitors who may not list `/`.
     func metricFilter(for principal: AdminPrincipal) -> (Metric) -> Bool {
-        let mayListRoot = isVisible(.root, to: principal)
+        // A scraper may call the server by any name.
+        var scraper = principal.caller
+        scraper.distrust = nil
+        let mayListRoot = isVisible(.root, to: principal, mayBrowse: permits(.browse, by: scraper))
         return { mayListRoot || !$0.name.hasSuffix("_per_namespace") }
     }
 
     /// Takes the lock separately for each path, so that filtering a long list does not block
     /// clients.
     func isVisible(_ path: Path, to principal: AdminPrincipal) -> Bool {
+        isVisible(path, to: principal, mayBrowse: principal.refusalOfNodes == nil)
+    }
+
+    private func isVisible(_ path: Path, to principal: AdminPrincipal, mayBrowse: Bool) -> Bool {
         if principal.isAdministrator || settings.admin.exposesPaths { return true }
         let identities = principal.identities
-        return read { core in
-            core.missingSchemes(of: identities).isEmpty && core.mayDiscover(path, as: identities)
+        return mayBrowse && read { core in core.mayDiscover(path, as: identities) }
+    }
+
+    /// Whether a login is more than a made-up password: the server has verified it, or an ACL names it.
+    func recognizes(_ identities: [Identity]) -> Bool {
+        identities.filter(\.isAuthenticated).contains { identity in
+            identity.scheme != "digest" || read { $0.isCorrect(digest: identity) == true }
+                || read { $0.nodeCount(naming: [identity]) > 0 }
         }
     }
 }

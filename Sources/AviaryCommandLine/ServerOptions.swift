@@ -38,14 +38,20 @@ package struct ServerOptions: ParsableArguments {
 
     package var sessionTimeout: SecondsArgument { namedSessionTimeout ?? SecondsArgument(10) }
 
-    package func withSession<Result: Sendable>(
-        _ body: (ZooKeeper) async throws -> Result
-    ) async throws -> Result {
+    /// A client's configuration, with all the logins of these options.
+    package func logins() throws -> ClientConfiguration {
         var configuration = ClientConfiguration()
-        configuration.sessionTimeout = sessionTimeout.duration
         configuration.credentials = credentials
         configuration.tls = try encryption.tls()
         configuration.use(try sasl.login())
+        return configuration
+    }
+
+    package func withSession<Result: Sendable>(
+        _ body: (ZooKeeper) async throws -> Result
+    ) async throws -> Result {
+        var configuration = try logins()
+        configuration.sessionTimeout = sessionTimeout.duration
         return try await ZooKeeper.withSession(server, configuration: configuration) { zk in
             do throws(ClientError) {
                 try await zk.connect(within: configuration.sessionTimeout)

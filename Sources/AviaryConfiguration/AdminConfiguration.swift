@@ -7,6 +7,8 @@ package struct AdminConfiguration: Sendable, Hashable {
     ///
     /// Deviation: Apache listens on all addresses.
     package var address: String?
+    /// Further names by which browsers and proxies call this server, comma-separated.
+    package var hostNames: String?
     /// The admin port; nil selects 8080, or no admin server if that port is in use.
     package var port: Int?
     package var commandPath = "/commands"
@@ -17,7 +19,7 @@ package struct AdminConfiguration: Sendable, Hashable {
     package var needsClientCertificate = false
     package var servesSnapshots = true
     package var takesSnapshots = true
-    /// Whether `aviary backup` may download a snapshot from the TLS client port.
+    /// Whether `aviary backup` may download a snapshot from a client port.
     package var servesBackups = true
     /// The minimum interval between snapshots.
     ///

@@ -22,7 +22,11 @@ extension ServerConfiguration {
         }.sorted()
     }
 
+    /// The number of identities in the key `administrators`.
+    package var administratorCount: Int { privileges.administrators?.count ?? 0 }
+
     private static func isReloadable(_ key: String) -> Bool {
-        ["minimumLogLevel", "administrators"].contains(key) || key.hasPrefix("tenant.") || key.hasPrefix("feed.")
+        ["minimumLogLevel", "administrators"].contains(key) || key.hasPrefix("tenant.")
+            || key.hasPrefix("feed.")
     }
 }

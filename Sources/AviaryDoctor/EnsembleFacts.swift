@@ -84,6 +84,8 @@ package struct EnsembleFacts: Sendable {
             $0 == word || !hasAnswer(to: $0) && !failed.contains($0) && ($0 != "dump" || needsDump)
         }
         return "add \(missing.joined(separator: ",")) to 4lw.commands.whitelist"
+            + (isAuthenticated && !needsDump
+                ? ", or log in as one of the administrators in zoo.cfg" : "")
     }
 
     /// The number of voters, as far as it is known.

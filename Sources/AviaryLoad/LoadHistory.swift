@@ -41,7 +41,10 @@ package struct LoadHistory: Sendable {
     var sampleCount: Int { (seconds.periods + minutes.periods).reduce(0) { $0 + $1.samples.count } }
 
     /// - Returns: a stall, if one is due to be logged.
-    package mutating func add(_ reading: LoadReading, at time: Int64) -> Stall? {
+    package mutating func add(
+        _ reading: LoadReading, streams: StreamLoad = StreamLoad(), at time: Int64
+    ) -> Stall? {
+        let streamed = streams.entries(in: reading)
         let clients = reading.clients.filter { $0.counts != LoadCounts() }.map {
             LoadReport.Entry(client: LoadClient($0.source, in: reading), counts: $0.counts)
         }
@@ -51,7 +54,8 @@ package struct LoadHistory: Sendable {
                 path: $0.path.isEmpty ? nil : String(decoding: $0.path, as: UTF8.self),
                 counts: $0.counts)
         }
-        let period = LoadPeriod(start: now, end: time, clients: clients, samples: samples)
+        let period = LoadPeriod(
+            start: now, end: time, clients: clients + streamed, samples: samples + streamed)
         seconds.append(period, using: &random)
         minutes.append(period, using: &random)
         now = time

@@ -85,17 +85,9 @@ package struct LoadQuery: Codable, Sendable {
     package static let maximumSeconds = 600
 
     package var seconds: Int?
-    /// A login, as in `digest:super:secret`.
-    package var auth: String?
 
-    package init(seconds: Int? = nil, auth: String? = nil) {
+    package init(seconds: Int? = nil) {
         self.seconds = seconds
-        self.auth = auth
-    }
-
-    package init?(json: [UInt8]) {
-        guard let query = try? JSONDecoder().decode(Self.self, from: Data(json)) else { return nil }
-        self = query
     }
 }
 

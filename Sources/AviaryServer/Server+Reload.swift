@@ -3,12 +3,21 @@ import AviaryCore
 import Synchronization
 
 extension Server {
+    package typealias ReloadCompletion = @Sendable (WordReply) -> Void
+
+    /// Sets the function that an administrator's `aviary reload` calls, on an event loop.
+    package func onReloadRequest(
+        _ handler: @escaping @Sendable (@escaping ReloadCompletion) -> Void
+    ) {
+        monitor.requestReload.withLock { $0 = handler }
+    }
+
     /// Applies the tenants and privileges of a configuration that was read again. Calls must not overlap.
     ///
     /// - Returns: the changed keys that take effect only after a restart.
     package func reload(_ configuration: ServerConfiguration) async -> [String] {
+        monitor.adopt(configuration.privileges)
         driver.enter { core, effects, _ in
-            core.adopt(configuration.privileges)
             TenantReload.begin(configuration.core.tenants, in: &core, into: &effects)
         }
         while driver.enter({ core, _, _ in TenantReload.recountWatches(in: &core) }) {

@@ -10,8 +10,8 @@ package enum ToolCommands {
     package static let operations = CommandGroup(
         name: "Operations",
         subcommands: [
-            StatusCommand.self, DoctorCommand.self, TopCommand.self, EnsembleCommand.self,
-            BenchCommand.self,
+            StatusCommand.self, DoctorCommand.self, TopCommand.self, ShedClientsCommand.self,
+            ReloadCommand.self, EnsembleCommand.self, BenchCommand.self,
         ])
     package static let data = CommandGroup(
         name: "Data",

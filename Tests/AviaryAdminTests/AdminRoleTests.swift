@@ -102,6 +102,7 @@ struct AdminRoleTests {
             let callers = Caller.allCases.map { ($0, Self.headers(of: $0, routes)) }
             let expected = Self.expected(enforcesLogins: enforcesLogins)
             #expect(expected.count == routes.table.count)
+            #expect(Action.allCases.flatMap(\.row.routes).sorted() == expected.keys.sorted())
             for row in routes.table {
                 let name = "\(row.method) \(row.path)"
                 let status = { Self.refusal(of: Self.request(row.method, row.path, $0), routes) }

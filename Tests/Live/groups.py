@@ -14,8 +14,8 @@ GROUPS = {
     "tls": """certificate_commands certificate_files chains exposure herds init init_clients lifecycle member_security
         tls_clients tls_records""",
     "kerberos": "kerberos kerberos_members login_files",
-    "tools": """audit aviary_cshell bench changes command_line configurations continuous_backup crash_reports
-        backup_service doctor doctor_healthy emergencies first_commands jobs shell_values
+    "tools": """administrators audit aviary_cshell bench changes command_line configurations continuous_backup
+        crash_reports backup_service doctor doctor_healthy emergencies first_commands jobs shell_values
         keeper_move locks migrate operations previews process recovery_tools restore shell shell_editor
         tools top transfer tree""",
     "console": "console console_* http_limits monitoring prometheus",
@@ -30,7 +30,8 @@ TIMED = """bursts doctor_healthy.HealthyAviary example_systems examples expiry f
     manual.Pages midonet mixed_bulk_load releases.Recordings* service_faults short_campaigns tenants top.Large"""
 
 # CI runs everything else. These are expensive variations, most of them with several JVMs.
-NOT_IN_CI = """bench.AgainstApache bench.Workloads c_client_suite certificate_files.Members chains crash_reports.Release
+NOT_IN_CI = """administrators.Rebinding administrators.Sites.test_image
+    bench.AgainstApache bench.Workloads c_client_suite certificate_files.Members chains crash_reports.Release
     differential.BesideApache.test_random_* doctor.FaultsOf*Apache doctor_healthy.HealthyApache ensemble_mixed.Mixed
     ensemble_mixed.Replacement example_systems.Secured health histories interop.DataDirectory kazoo.Recipes
     kazoo_suite.TLS.test_the_rest_* large_site lifecycle.Lifecycle locks.Contention long_steps

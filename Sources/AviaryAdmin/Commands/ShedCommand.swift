@@ -1,7 +1,6 @@
+import AviaryConfiguration
 import AviaryCore
 import AviaryServer
-import AviaryWire
-import NIOCore
 import NIOHTTP1
 
 /// Closes a share of this server's client connections, so that their clients move to other members.
@@ -10,12 +9,6 @@ import NIOHTTP1
 /// a probability, and `session` or `host` narrow the selection.
 struct ShedCommand: Sendable {
     static let name = "shed_connections"
-
-    private struct Body: Decodable {
-        let percentage: Int?
-        let session: String?
-        let host: String?
-    }
 
     private struct AnyValue: Decodable {
         init(from decoder: any Decoder) {}
@@ -28,44 +21,31 @@ struct ShedCommand: Sendable {
             return .command(Self.name, error: AdminCommands.notServing)
         }
         if request.body.isEmpty { return refusal("Request body is required") }
-        guard let body = request.decodedBody(as: Body.self) else {
+        guard let query = request.decodedBody(as: ShedQuery.self),
+            let fields = request.decodedBody(as: [String: AnyValue?].self)
+        else {
             return refusal("Invalid JSON or failed to read request body; percentage is an integer")
         }
-        guard let percentage = body.percentage ?? (body.session ?? body.host).map({ _ in 100 })
-        else {
-            return refusal("Missing required parameter: percentage")
-        }
-        guard (0...100).contains(percentage) else {
-            return refusal("Percentage must be between 0 and 100")
+        let order: Shedding
+        do {
+            order = try query.order()
+        } catch {
+            return refusal(error.reason)
         }
         // A misspelled filter must not shed everybody.
-        let keys = request.decodedBody(as: [String: AnyValue].self)?.keys
-        if let key = keys?.first(where: { !["percentage", "session", "host"].contains($0) }) {
+        if let key = fields.keys.first(where: { !["percentage", "session", "host"].contains($0) }) {
             return refusal("Unknown parameter: \(key)")
         }
         // Nor must a null one, which a script gets for a row of aviary top that has no session.
-        if body.session == nil, keys?.contains("session") == true {
-            return refusal("Session must not be null")
-        }
-        if body.host == nil, keys?.contains("host") == true {
-            return refusal("Host must not be null")
-        }
-        if let host = body.host, (try? SocketAddress(ipAddress: host, port: 0)) == nil {
-            return refusal("Host must be an IP address")
-        }
-        var session: SessionID?
-        if let text = body.session {
-            guard text.hasPrefix("0x"), let number = UInt64(text.dropFirst(2), radix: 16) else {
-                return refusal("Session must be hexadecimal, as in 0x100000a4c3e0001")
-            }
-            session = SessionID(Int64(bitPattern: number))
-        }
-        let host = body.host.map { RemoteAddress(ipAddress: $0, port: 0).host }
-        let count = monitor.shed(Shedding(percentage: percentage, session: session, host: host))
-        monitor.audit(.shed, of: session ?? .none, by: request.principal.caller, isSuccess: true)
+        if case .some(nil) = fields["session"] { return refusal("Session must not be null") }
+        if case .some(nil) = fields["host"] { return refusal("Host must not be null") }
+        let count = monitor.shed(order, by: request.principal.caller)
         return .command(
             Self.name,
-            [("connections_shed", .number(count)), ("percentage_requested", .number(percentage))],
+            [
+                ("connections_shed", .number(count)),
+                ("percentage_requested", .number(order.percentage)),
+            ],
             error: nil)
     }
 

@@ -16,11 +16,7 @@ import Zab
 /// trees.
 extension SnapshotCommands {
     var refusalToRestore: (HTTPResponseStatus, String)? {
-        let configuration = configuration.configuration
-        if !configuration.admin.takesSnapshots {
-            return (.serviceUnavailable, "admin.restore.enabled is false")
-        }
-        if configuration.ensemble != nil {
+        if monitor.settings.ensemble != nil {
             return (
                 .conflict,
                 "cannot restore a single member: stop all members, and use aviary restore for each; see "

@@ -44,9 +44,6 @@ final class SnapshotCommands: Sendable {
 
     func snapshot(_ request: AdminRequest) -> AdminResponse {
         let admin = configuration.configuration.admin
-        guard admin.servesSnapshots else {
-            return Self.answer("snapshot", .serviceUnavailable, "admin.snapshot.enabled is false")
-        }
         let now = Clock.now.monotonicMilliseconds
         let isTooSoon = lastTaken.withLock { last in
             if let last, now - last < Int64(admin.rateLimitMilliseconds) { return true }

@@ -63,7 +63,7 @@ struct ConsoleAPI: Sendable {
     func events(_ request: AdminRequest) -> AdminResponse {
         let access = { @Sendable () -> EventSubscribers.Access in
             let principal = authenticator.refreshed(request.principal, of: request)
-            if principal.refusalOfNodes(by: monitor) != nil { return .none }
+            if principal.refusalOfNodes != nil { return .none }
             if principal.isAdministrator { return .all }
             return .permitted(monitor.read { $0.reader(with: principal.identities) })
         }

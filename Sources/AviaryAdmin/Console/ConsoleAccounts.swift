@@ -6,7 +6,6 @@ import AviaryText
 import AviaryWire
 import NIOCore
 import NIOHTTP1
-import Zab
 
 /// Handles console login, and unlocking a login for writing.
 struct ConsoleAccounts: Sendable {
@@ -41,7 +40,7 @@ struct ConsoleAccounts: Sendable {
         {
             return admit(request, logins.addAnonymous(at: now))
         }
-        if let (reason, status) = request.principal.refusalToUnlock(settings) {
+        if let (reason, status) = request.principal.refusalToUnlock(by: monitor) {
             return .error(reason, status)
         }
         logins.unlock(request, at: now)
@@ -56,8 +55,8 @@ struct ConsoleAccounts: Sendable {
     /// A visitor may skip the login only where a made-up digest user could log in, so skipping it
     /// gives nobody more access.
     private func mayUnlockAnonymously(_ request: AdminRequest) -> Bool {
-        guard !settings.isConsoleReadOnly, Self.refusalToLogIn(request) == nil,
-            request.principal.refusalOfNodes(by: monitor) == nil
+        guard Self.refusalToLogIn(request) == nil, request.foreignHost == nil,
+            monitor.permits(.edit, by: request.principal.caller)
         else { return false }
         let madeUp = monitor.read { core in
             core.identities(
@@ -68,9 +67,10 @@ struct ConsoleAccounts: Sendable {
 
     private func json(of principal: AdminPrincipal, _ request: AdminRequest) -> JSON {
         let names = principal.login?.identities ?? []
-        let isAdministrator = monitor.isAdministrator(principal.caller)
+        let isAdministrator = monitor.permits(.seePrivate, by: principal.caller)
         let nodeCount = monitor.read { core in core.nodeCount(naming: names) }
-        let snapshot = isAdministrator && settings.servesSnapshots
+        let snapshot = monitor.permits(.downloadSnapshot, by: principal.caller)
+        let hidden = monitor.refusal(to: .browse, by: principal.caller)?.message
         return .object([
             ("user", (principal.login?.user).map { JSON.string($0) } ?? .null),
             ("mayUnlockAnonymously", .bool(mayUnlockAnonymously(request))),
@@ -84,14 +84,13 @@ struct ConsoleAccounts: Sendable {
             ("readOnly", .bool(settings.isConsoleReadOnly)),
             ("unlocked", .integer(principal.login?.unlockedMilliseconds(at: now) ?? 0)),
             ("refusal", Self.refusalToLogIn(request).map { .string($0) } ?? .null),
-            ("hidden", principal.refusalOfNodes(by: monitor).map { .string($0) } ?? .null),
+            ("hidden", hidden.map { .string($0) } ?? .null),
         ])
     }
 
     /// Refuses logins that would send a password over the network in plaintext.
     private static func refusalToLogIn(_ request: AdminRequest) -> String? {
-        let host = HostText.canonical("\(request.remote.host)")
-        if request.isEncrypted || HostText.isLoopback(canonical: host) { return nil }
+        if request.isEncrypted || request.remote.isLoopback { return nil }
         return
             "Your password would cross the network unencrypted. Use a tunnel (ssh -L 8080:127.0.0.1:8080), or set "
             + "admin.portUnification for https."
@@ -159,8 +158,13 @@ struct ConsoleAccounts: Sendable {
                     ? "Password login is disabled: DigestAuthenticationProvider.enabled is false."
                     : "Wrong user name or password.", .forbidden)
         }
-        let isProven =
-            isCorrect || monitor.read { core in core.nodeCount(naming: identities) > 0 }
+        let isProven = monitor.recognizes(identities)
+        // Another site's page could make up a password. It cannot reach a plaintext port from an https
+        // origin, so such a login has come through a proxy.
+        let isProxied = request.headers.first(name: "Origin")?.hasPrefix("https://") == true
+        if let host = request.foreignHost, !isProven, !isProxied {
+            return .error(BrowserGuard.advice(onForeign: host), .forbidden)
+        }
         return admit(request, logins.add(user, identities, isProven: isProven, at: now))
     }
 

@@ -39,11 +39,11 @@ final class LoadSurvey: Sendable {
         guard Path(subtree ?? "/").isValid else {
             return .error("path must be an absolute path.", .badRequest)
         }
-        let identities = request.principal.isAdministrator ? nil : request.principal.identities
+        let caller = request.principal.caller
         return .later { [self] loop in
             current(seconds, on: loop).flatMap { [self] answers in
                 NIOThreadPool.singleton.runIfActive(eventLoop: loop) { [self] in
-                    let shown = identities.map { redacted(answers, for: $0) } ?? answers
+                    let shown = redacted(answers, for: caller)
                     let summary = LoadSummary(
                         shown, by: [.client, .path, .operation], measure: measure, subtree: subtree,
                         limit: Self.rowLimit)
@@ -53,10 +53,10 @@ final class LoadSurvey: Sendable {
         }
     }
 
-    private func redacted(_ answers: Answers, for identities: [Identity]) -> Answers {
+    private func redacted(_ answers: Answers, for caller: Caller) -> Answers {
         answers.map { name, answer in
             guard case .report(let report) = answer else { return (name, answer) }
-            return (name, .report(monitor.redacted(report, for: identities)))
+            return (name, .report(monitor.redacted(report, for: caller)))
         }
     }
 

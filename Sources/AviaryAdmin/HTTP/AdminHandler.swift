@@ -35,6 +35,7 @@ final class AdminHandler: ChannelDuplexHandler {
     private var deadline: Scheduled<Void>?
     private var isEncrypted = false
     private var certificate: String?
+    private var isGuest = false
 
     init(_ channel: any Channel, _ routes: AdminRoutes, _ limits: AdminLimits) {
         self.channel = channel
@@ -47,8 +48,9 @@ final class AdminHandler: ChannelDuplexHandler {
 
     /// Marks the connection as encrypted.
     ///
-    /// - Parameter name: the subject of the client's certificate, if it presented one.
-    func secured(certificate name: String?) {
+    /// Records the client's certificate; see `AdminRequest`.
+    func secured(certificate name: String?, isGuest: Bool) {
+        self.isGuest = isGuest
         isEncrypted = true
         certificate = name
     }
@@ -106,6 +108,7 @@ final class AdminHandler: ChannelDuplexHandler {
         request.remote = remote
         request.isEncrypted = isEncrypted
         request.certificate = certificate
+        request.isGuest = isGuest
         self.request = request
         version = head.version
         isKeptAlive = head.isKeepAlive && version == .http1_1
@@ -170,7 +173,7 @@ final class AdminHandler: ChannelDuplexHandler {
         guard let request else { return }
         state = .responding
         restartDeadline()
-        if route.role == .probe { return send(route.handler(request)) }
+        if route.isProbe { return send(route.handler(request)) }
         limits.run({ route.handler(request) }, for: self, on: channel.eventLoop, then: send)
     }
 

@@ -19,6 +19,10 @@ struct AdminRequest: Sendable {
     var isEncrypted = false
     /// The subject of the client's certificate.
     var certificate: String?
+    /// Whether the port accepted that certificate only because the configuration names its subject.
+    var isGuest = false
+    /// See `BrowserGuard.foreignHost`.
+    var foreignHost: String?
     /// The request body; empty if the route expects no body.
     var body: [UInt8] = []
     /// The request body, if it is an uploaded snapshot.

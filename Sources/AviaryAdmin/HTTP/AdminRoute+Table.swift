@@ -2,10 +2,10 @@ import AviaryConfiguration
 import AviaryServer
 import NIOHTTP1
 
-/// The routing table: every HTTP endpoint, and who may call it.
+/// The routing table: every HTTP endpoint. `Action` says who may call it.
 extension AdminRoute {
     static func metrics(_ monitor: Monitor) -> AdminRoute {
-        Self(.GET, "/metrics", .anyone) { request in
+        Self(.GET, "/metrics") { request in
             let names = request.query.filter { $0.name == "name[]" }.map(\.value)
             return AdminResponse(
                 contentType: "text/plain; version=0.0.4; charset=utf-8",
@@ -16,8 +16,8 @@ extension AdminRoute {
     static func probes(_ monitor: Monitor, _ heartbeat: Heartbeat) -> [AdminRoute] {
         let probes = HealthProbes(monitor: monitor, heartbeat: heartbeat)
         return [
-            Self(.GET, "/livez", .probe) { _ in probes.live },
-            Self(.GET, "/readyz", .probe) { probes.ready(forPod: $0.value("pod") != nil) },
+            Self(.GET, "/livez", isProbe: true) { _ in probes.live },
+            Self(.GET, "/readyz", isProbe: true) { probes.ready(forPod: $0.value("pod") != nil) },
         ]
     }
 
@@ -29,46 +29,40 @@ extension AdminRoute {
         let (survey, report) = (MemberSurvey(monitor), EnsembleReport(monitor: monitor))
         let comparisons = Comparisons(monitor)
         return [
-            Self(.GET, "/", .anyone, ConsoleFile.response),
-            Self(.GET, "/console/*", .anyone, ConsoleFile.response),
-            Self(.GET, "/api/state", .anyone) { _ in .json(api.state) },
-            Self(.GET, "/api/events", .anyone, api.events),
-            Self(.GET, "/api/ensemble", .anyone) { _ in survey.response(report.members) },
-            Self(.GET, "/api/sessions", .anyone) { .json(api.sessions(for: $0.principal)) },
-            Self(.GET, "/api/load", .anyone, LoadSurvey(monitor).response),
-            Self(.GET, "/api/watches", .anyone) { .json(api.watches(for: $0.principal)) },
-            Self(.GET, "/api/storage", .anyone) { _ in StorageReport(monitor: monitor).response },
-            Self(.GET, "/api/findings", .anyone) { _ in survey.response(report.findings) },
-            Self(.GET, "/api/settings", .anyone) { _ in .json(SettingsReport(monitor: monitor).json)
+            Self(.GET, "/", ConsoleFile.response),
+            Self(.GET, "/console/*", ConsoleFile.response),
+            Self(.GET, "/api/state") { _ in .json(api.state) },
+            Self(.GET, "/api/events", api.events),
+            Self(.GET, "/api/ensemble") { _ in survey.response(report.members) },
+            Self(.GET, "/api/sessions") { .json(api.sessions(for: $0.principal)) },
+            Self(.GET, "/api/load", LoadSurvey(monitor).response),
+            Self(.GET, "/api/watches") { .json(api.watches(for: $0.principal)) },
+            Self(.GET, "/api/storage") { _ in StorageReport(monitor: monitor).response },
+            Self(.GET, "/api/findings") { _ in survey.response(report.findings) },
+            Self(.GET, "/api/settings") { _ in .json(SettingsReport(monitor: monitor).json)
             },
-            Self(.GET, "/api/login", .anyone, accounts.account),
-            Self(.POST, "/api/login", .anyone, body: .small, accounts.logIn),
-            Self(.POST, "/api/logout", .anyone, body: .small, accounts.logOut),
-            Self(.POST, "/api/unlock", .anyone, body: .small, accounts.unlock),
-            Self(.POST, "/api/lock", .anyone, body: .small, accounts.lock),
-            Self(.GET, "/api/children", .reader, api.children),
-            Self(.GET, "/api/node", .reader, api.node),
-            Self(.GET, "/api/owner", .reader) { api.owner($0, survey) },
-            Self(.GET, "/api/search", .reader, api.search),
-            Self(.GET, "/api/export", .reader, api.export),
-            Self(.GET, "/api/below", .reader, writing.below),
+            Self(.GET, "/api/login", accounts.account),
+            Self(.POST, "/api/login", body: .small, accounts.logIn),
+            Self(.POST, "/api/logout", body: .small, accounts.logOut),
+            Self(.POST, "/api/unlock", body: .small, accounts.unlock),
+            Self(.POST, "/api/lock", body: .small, accounts.lock),
+            Self(.GET, "/api/children", api.children),
+            Self(.GET, "/api/node", api.node),
+            Self(.GET, "/api/owner") { api.owner($0, survey) },
+            Self(.GET, "/api/search", api.search),
+            Self(.GET, "/api/export", api.export),
+            Self(.GET, "/api/below", writing.below),
+            Self(.POST, "/api/create", body: .large, ConsoleWriting.decoding(writing.create)),
+            Self(.POST, "/api/set", body: .large, ConsoleWriting.decoding(writing.setData)),
+            Self(.POST, "/api/acl", body: .large, ConsoleWriting.decoding(writing.setACL)),
+            Self(.POST, "/api/delete", body: .large, ConsoleWriting.decoding(writing.delete)),
             Self(
-                .POST, "/api/create", .writer, body: .large, ConsoleWriting.decoding(writing.create)
-            ),
-            Self(
-                .POST, "/api/set", .writer, body: .large, ConsoleWriting.decoding(writing.setData)),
-            Self(.POST, "/api/acl", .writer, body: .large, ConsoleWriting.decoding(writing.setACL)),
-            Self(
-                .POST, "/api/delete", .writer, body: .large, ConsoleWriting.decoding(writing.delete)
-            ),
-            Self(
-                .POST, "/api/close", .writingAdministrator, body: .small,
+                .POST, "/api/close", body: .small,
                 ConsoleWriting.decoding(writing.close)),
-            // The stream checks the caller's grant itself, for as long as it lasts.
-            Self(.GET, "/api/changes", .anyone) { ChangesResponse.response(to: $0, monitor) },
-            Self(.GET, "/api/history", .administrator, api.history),
-            Self(.GET, "/api/compare", .administrator, comparisons.compareMoments),
-            Self(.POST, "/api/compare", .administrator, body: .snapshot, comparisons.compareUpload),
+            Self(.GET, "/api/changes") { ChangesResponse.response(to: $0, monitor) },
+            Self(.GET, "/api/history", api.history),
+            Self(.GET, "/api/compare", comparisons.compareMoments),
+            Self(.POST, "/api/compare", body: .snapshot, comparisons.compareUpload),
         ]
     }
 
@@ -80,23 +74,28 @@ extension AdminRoute {
         // Do not accept an upload if the restore will be refused anyway.
         let upload: Body = copies.refusalToRestore == nil ? .snapshot : .none
         let shed = ShedCommand(monitor: monitor)
-        return [
-            Self(.GET, "\(root)/snapshot", .administrator, command: "snapshot", copies.snapshot),
-            Self(.GET, "\(root)/snap", .administrator, command: "snapshot", copies.snapshot),
+        let routes = [
+            Self(.GET, "/commands/snapshot", command: "snapshot", copies.snapshot),
+            Self(.GET, "/commands/snap", command: "snapshot", copies.snapshot),
             Self(
-                .POST, "\(root)/restore", .administrator, body: upload, command: "restore",
+                .POST, "/commands/restore", body: upload, command: "restore",
                 copies.restore),
             Self(
-                .POST, "\(root)/rest", .administrator, body: upload, command: "restore",
+                .POST, "/commands/rest", body: upload, command: "restore",
                 copies.restore),
             Self(
-                .POST, "\(root)/shed", .administrator, body: .small, command: ShedCommand.name,
+                .POST, "/commands/shed", body: .small, command: ShedCommand.name,
                 shed.response),
             Self(
-                .POST, "\(root)/shed_connections", .administrator, body: .small,
+                .POST, "/commands/shed_connections", body: .small,
                 command: ShedCommand.name, shed.response),
-            Self(.GET, root, .anyone, commands.response),
-            Self(.GET, "\(root)/*", .anyone, commands.response),
+            Self(.GET, "/commands", commands.response),
+            Self(.GET, "/commands/*", commands.response),
         ]
+        return routes.map { route in
+            var route = route
+            route.path = root + route.path.dropFirst("/commands".count)
+            return route
+        }
     }
 }

@@ -1,23 +1,8 @@
+import AviaryConfiguration
 import NIOHTTP1
 
 /// One entry of the admin server's routing table.
 struct AdminRoute: Sendable {
-    /// The role required to call the route.
-    enum Role: String, Sendable {
-        /// Anybody may call the route. It is answered on the event loop, so that no other request
-        /// can delay it.
-        case probe
-        case anyone
-        /// Anyone who could send requests on the client port. ACLs apply.
-        case reader
-        /// A login that is unlocked for writing. ACLs apply.
-        case writer
-        /// The superuser, or a user to whom the ACL of `/` grants all permissions.
-        case administrator
-        /// An administrator whose login is unlocked for writing.
-        case writingAdministrator
-    }
-
     enum Body: Sendable, Hashable {
         /// Any body that is sent is discarded.
         case none
@@ -34,8 +19,11 @@ struct AdminRoute: Sendable {
     /// The HTTP method. A GET route also matches HEAD.
     let method: HTTPMethod
     /// A trailing `*` matches every path with that prefix.
-    let path: String
-    let role: Role
+    var path: String
+    /// Decides who may call the route.
+    let action: Action
+    /// Whether the route is answered on the event loop, so that no other request can delay it.
+    let isProbe: Bool
     let body: Body
     /// The command's name, if the route is one of Apache's commands. Refusals then use Apache's
     /// response format.
@@ -43,13 +31,17 @@ struct AdminRoute: Sendable {
     let handler: @Sendable (AdminRequest) -> AdminResponse
 
     init(
-        _ method: HTTPMethod, _ path: String, _ role: Role, body: Body = .none,
+        _ method: HTTPMethod, _ path: String, isProbe: Bool = false, body: Body = .none,
         command: String? = nil,
         _ handler: @escaping @Sendable (AdminRequest) -> AdminResponse
     ) {
+        guard let action = Action(route: "\(method.rawValue) \(path)") else {
+            preconditionFailure("\(path) has no row in Action")
+        }
+        self.action = action
         self.method = method
         self.path = path
-        self.role = role
+        self.isProbe = isProbe
         self.body = body
         self.command = command
         self.handler = handler

@@ -42,7 +42,7 @@ struct AdminRoutes: Sendable {
             throw .text("\(refusal)\n", status: .forbidden)
         }
         let route = try route(for: request)
-        if route.role == .probe { return route }
+        if route.isProbe { return route }
         // Apache's commands accept any content type.
         if case .json = route.body, route.command == nil,
             let refusal = browserGuard.refusal(ofWrite: request)
@@ -54,10 +54,9 @@ struct AdminRoutes: Sendable {
         if case .json(let limit) = route.body, request.announcedBytes > limit {
             throw .tooLarge(limit)
         }
+        request.foreignHost = browserGuard.foreignHost(of: request)
         request.principal = try authenticator.principal(of: request)
-        if let (reason, status) = refusal(
-            of: request.principal, as: route.role, isCommand: route.command != nil)
-        {
+        if let (reason, status) = refusal(of: request, route) {
             throw route.refusal(reason, status)
         }
         if route.body == .snapshot { request.upload = uploads.begin() }
@@ -97,38 +96,52 @@ struct AdminRoutes: Sendable {
         throw response
     }
 
-    private func refusal(
-        of principal: AdminPrincipal, as role: AdminRoute.Role, isCommand: Bool = false
-    ) -> (String, HTTPResponseStatus)? {
-        switch role {
-        case .probe, .anyone: return nil
-        case .reader: return principal.refusalOfNodes(by: monitor).map { ($0, .unauthorized) }
-        case .writer:
-            let settings = monitor.settings.admin
-            let left =
-                principal.login?.unlockedMilliseconds(at: Clock.now.monotonicMilliseconds) ?? 0
-            return refusal(of: principal, as: .reader) ?? principal.refusalToUnlock(settings)
-                ?? (left > 0 ? nil : ("Writing is locked. Unlock it first.", .forbidden))
-        case .administrator:
-            if principal.isRefused { return ("Not authenticated", .unauthorized) }
-            if principal.isAdministrator { return refusal(of: principal, as: .reader) }
-            guard principal.isNamed else {
-                let reason =
-                    isCommand
-                    ? "Auth info is missing for the command"
-                    : "This is for administrators. Log in as one. To create the first, set "
-                        + "DigestAuthenticationProvider.superDigest in zoo.cfg, or name a user with all "
-                        + "permissions in the ACL of /. See Administrators in docs/console.md."
-                return (reason, .unauthorized)
-            }
+    private func refusal(of request: AdminRequest, _ route: AdminRoute) -> (
+        String, HTTPResponseStatus
+    )? {
+        let principal = request.principal
+        // A stream is authorized for its path, and again for as long as it lasts.
+        if route.action == .follow { return nil }
+        if request.isGuest, !principal.isAdministrator {
             return (
-                "Not authorized: this is for the superuser, and for those whom the ACL of / names with all "
-                    + "permissions, as after setAcl / world:anyone:cdrw,digest:USER:HASH:cdrwa",
+                "This certificate has a grant, which opens only /api/changes on this port.",
                 .forbidden
             )
-        case .writingAdministrator:
-            return refusal(of: principal, as: .writer) ?? refusal(of: principal, as: .administrator)
         }
+        if [.edit, .closeSession].contains(route.action), let refusal = refusalToWrite(principal) {
+            return refusal
+        }
+        if principal.isRefused, route.action.row.callers == .administrators {
+            return ("Not authenticated", .unauthorized)
+        }
+        do {
+            try monitor.authorize(route.action, by: principal.caller)
+            return nil
+        } catch {
+            switch error.kind {
+            case .unauthenticated: return (error.message, .unauthorized)
+            case .turnedOff, .busy: return (error.message, .serviceUnavailable)
+            case .unauthorized where principal.isNamed:
+                return ("Not authorized: \(error.message)", .forbidden)
+            case .unauthorized where route.command != nil:
+                return ("Auth info is missing for the command", .unauthorized)
+            case .unauthorized:
+                return (
+                    "This is for administrators. Log in as one. To create the first, set "
+                        + "DigestAuthenticationProvider.superDigest in zoo.cfg, or name a user in the key "
+                        + "administrators. See docs/administrators.md.",
+                    .unauthorized
+                )
+            }
+        }
+    }
+
+    /// The console changes nothing without an unlocked login, which guards against accidents.
+    private func refusalToWrite(_ principal: AdminPrincipal) -> (String, HTTPResponseStatus)? {
+        if let reason = principal.refusalOfNodes { return (reason, .unauthorized) }
+        if let refusal = principal.refusalToUnlock(by: monitor) { return refusal }
+        let left = principal.login?.unlockedMilliseconds(at: Clock.now.monotonicMilliseconds) ?? 0
+        return left > 0 ? nil : ("Writing is locked. Unlock it first.", .forbidden)
     }
 }
 

@@ -13,22 +13,22 @@ struct AdminTLS: Sendable {
     /// Whether a certificate's subject is a ZooKeeper identity. False for metrics scrapers, whose
     /// CA is not trusted to identify clients.
     private var identifiesClients = true
-    private var expectation = TLSExpectation(roles: [.client])
+    /// The client port's context, if this port trusts other CAs.
+    private var clients: TLSContext?
 
     /// Returns nil if the admin port does not use TLS.
     ///
     /// Deviation: when the admin port uses the quorum's key store, Apache trusts only the quorum's
-    /// CA. Aviary also accepts the superuser's client certificate.
+    /// CA. Aviary also accepts the client certificates of administrators and grantees.
     init?(
         _ configuration: ServerConfiguration, clients: TLSContext?, on loop: any EventLoop,
         _ logger: Logger
     ) throws(LaunchError) {
         guard let side = configuration.adminKeys else { return nil }
-        if side == .members, let clients, let name = configuration.security.x509SuperUser {
-            expectation.guest = (name, clients)
-        }
+        self.clients = side == .members ? clients : nil
         isForced = configuration.admin.forcesHTTPS
-        let hasOneTrustStore = expectation.guest == nil
+        let hasOneTrustStore =
+            side != .members || clients == nil || Self.guests(in: configuration).isEmpty
         context = try TLSContext(configuration, side, as: [.server], logger) {
             $0.clientCertificate = configuration.admin.needsClientCertificate ? .need : .none
             $0.sendsCANames = hasOneTrustStore
@@ -49,6 +49,11 @@ struct AdminTLS: Sendable {
         context.lookAfter(CertificateChecks(configuration, .metrics), on: loop, logger)
     }
 
+    private static func guests(in configuration: ServerConfiguration) -> [String] {
+        configuration.privileges.identities.filter { $0.scheme == "x509" }.map { "\($0.id)" }
+            + [configuration.security.x509SuperUser].compactMap(\.self)
+    }
+
     var protocols: String { isForced ? "HTTPS" : "HTTP and HTTPS" }
 
     /// A handler that detects TLS, to be added before the HTTP handlers.
@@ -63,12 +68,16 @@ struct AdminTLS: Sendable {
                 return !isForced
             }
             let detector = try channel.pipeline.syncOperations.handler(type: FirstByte.self)
+            var expectation = TLSExpectation(roles: [.client])
+            expectation.guests = clients.map { (Self.guests(in: monitor.currentSettings), $0) }
             try context.accept(
                 channel, at: .after(detector), expecting: expectation, within: .seconds(10)
             ) {
                 switch $0 {
                 case .success(let peer):
-                    handler.secured(certificate: identifiesClients ? peer?.name : nil)
+                    handler.secured(
+                        certificate: identifiesClients ? peer?.name : nil,
+                        isGuest: peer?.isGuest == true)
                 case .failure(let failure):
                     guard failure.isRefusal else { return }
                     monitor.countRefusedCredential()

@@ -15,6 +15,12 @@ struct AdminPrincipal: Sendable {
     /// Whether the `Authorization` header was rejected.
     var isRefused = false
     fileprivate(set) var isAdministrator = false
+    /// Why the visitor may not see nodes; nil if it may.
+    fileprivate(set) var refusalOfNodes: String?
+    /// See the same properties of `Caller`.
+    fileprivate var honorsRootACL = true
+    fileprivate var distrust: String?
+    fileprivate var loginAdvice: String?
 
     init(_ remote: RemoteAddress) {
         self.remote = remote
@@ -25,29 +31,21 @@ struct AdminPrincipal: Sendable {
     var identities: [Identity] { own.adding(login?.identities ?? []) }
 
     /// Whether there is an identity besides the address.
-    var isNamed: Bool { identities.count > 1 }
-
-    /// Why the visitor may not see nodes; nil if access is allowed. If clients must authenticate,
-    /// visitors must authenticate too.
-    func refusalOfNodes(by monitor: Monitor) -> String? {
-        let schemes = monitor.read { core in core.missingSchemes(of: identities) }
-        if schemes.isEmpty { return nil }
-        let names = schemes.map { "\($0)" }.joined(separator: " or ")
-        return
-            "Clients of this server have to log in by \(names). To see nodes, do so too, or log in as the superuser."
-    }
+    var isNamed: Bool { identities.count > 1 || identities.contains(where: \.isAuthenticated) }
 
     /// Why the visitor may not unlock writing; nil if that is allowed.
-    func refusalToUnlock(_ settings: AdminConfiguration) -> (String, HTTPResponseStatus)? {
-        if settings.isConsoleReadOnly {
-            return ("Nothing can be changed here: console.readOnly is set.", .forbidden)
+    func refusalToUnlock(by monitor: Monitor) -> (String, HTTPResponseStatus)? {
+        if let refusal = monitor.refusal(to: .edit, by: caller), refusal.kind == .turnedOff {
+            return (refusal.message, .forbidden)
         }
         return login == nil ? ("Log in first.", .unauthorized) : nil
     }
 
     var caller: Caller {
         var caller = Caller(remote: remote, identities: identities)
-        caller.honorsRootACL = true
+        caller.honorsRootACL = honorsRootACL
+        caller.distrust = login == nil ? distrust : nil
+        caller.loginAdvice = loginAdvice
         return caller
     }
 }
@@ -64,11 +62,23 @@ struct Authenticator: Sendable {
             principal.own += monitor.read { core in
                 core.identities(ofCertificate: ByteString(name))
             }
+        } else if request.isEncrypted {
+            principal.loginAdvice =
+                "This port asks for certificates only with admin.needClientAuth=true."
         }
         if let header = request.headers.first(name: "Authorization") {
             let own = try identities(header, principal)
             principal.isRefused = own == nil
             principal.own += own ?? []
+        }
+        // Clients can write the root's ACL, so its powers are not extended to these two logins.
+        principal.honorsRootACL =
+            !request.isGuest && !principal.own.contains { $0.scheme == "sasl" }
+        if let host = request.foreignHost {
+            principal.own.removeAll { $0.scheme == "ip" }
+            if !monitor.recognizes(principal.own) {
+                principal.distrust = BrowserGuard.advice(onForeign: host)
+            }
         }
         let now = Clock.now.monotonicMilliseconds
         // Background requests from pages do not count as user activity.
@@ -80,13 +90,16 @@ struct Authenticator: Sendable {
     func refreshed(_ principal: AdminPrincipal, of request: AdminRequest) -> AdminPrincipal {
         var principal = principal
         principal.login = logins.login(of: request, at: Clock.now.monotonicMilliseconds)
-        principal.isAdministrator = principal.isNamed && monitor.isAdministrator(principal.caller)
+        principal.isAdministrator =
+            principal.isNamed && monitor.permits(.seePrivate, by: principal.caller)
+        principal.refusalOfNodes = monitor.refusal(to: .browse, by: principal.caller)?.message
         return principal
     }
 
     /// - Parameter header: as in `digest bob:secret`.
     ///
-    /// Source: Commands.handleAuthentication, ZooKeeper 3.9.5.
+    /// Source: Commands.handleAuthentication, ZooKeeper 3.9.5. Deviation: `sasl bob:secret` logs
+    /// in a user of DIGEST-MD5.
     private func identities(_ header: String, _ principal: AdminPrincipal) throws(AdminResponse)
         -> [Identity]?
     {
@@ -94,15 +107,22 @@ struct Authenticator: Sendable {
         // Return early for an unknown scheme, so that it is not logged as a failed login: the
         // header may be meant for a proxy, or may be a password without a scheme.
         guard let scheme = parts.first.map({ ByteString($0) }),
-            ["digest", "ip", "x509", "ensemble"].contains(scheme)
+            ["digest", "ip", "x509", "ensemble", "sasl"].contains(scheme)
         else { return nil }
-        let auth = parts.count > 1 ? Array(parts[1].utf8) : nil
-        let found = monitor.read {
-            $0.identities(
-                scheme: scheme, auth: auth, from: principal.remote, own: principal.identities)
+        let credential = parts.dropFirst().first
+        do {
+            guard scheme == "sasl" else {
+                return try monitor.logIn(
+                    scheme: scheme, auth: credential.map { Array($0.utf8) }, from: principal.remote,
+                    own: principal.identities)
+            }
+            guard let login = credential?.split(separator: ":", maxSplits: 1), login.count == 2
+            else { return nil }
+            return try monitor.logIn(
+                saslUser: String(login[0]), password: String(login[1]), from: principal.remote)
+        } catch {
+            throw .throttled
         }
-        guard monitor.admit(found, scheme: scheme, from: principal.remote) else { throw .throttled }
-        return found
     }
 }
 

@@ -1,18 +1,42 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryServer
+import AviarySystem
+import NIOCore
 import NIOHTTP1
+import Zab
 
 /// Protects against cross-site requests, since any page in an operator's browser can reach a port
 /// on localhost. Monitoring tools send none of the browser headers that are checked here.
 struct BrowserGuard: Sendable {
     /// Whether the server listens only on loopback.
     let isLocal: Bool
+    /// The server's configured names, in lower case.
+    var names: [String] = []
+    /// Whether the operator has listed all names. Until then, other machines may use any.
+    var hasAllNames = false
+
+    /// The request's `Host`, if another site may have pointed that name at this server (DNS rebinding).
+    /// With TLS, the browser has checked the name against the certificate.
+    func foreignHost(of request: AdminRequest) -> String? {
+        guard !request.isEncrypted, hasAllNames || request.remote.isLoopback,
+            let host = request.headers.first(name: "Host"), !isOwn(host)
+        else { return nil }
+        return host
+    }
+
+    static func advice(onForeign host: String) -> String {
+        "\(name(in: host).prefix(256)) is not a configured name of this server. Log in as a user that "
+            + "it knows, use its address, or add the name to admin.hostNames."
+    }
 
     /// Why a request is refused; nil if it is allowed.
     func refusal(of request: AdminRequest) -> String? {
         // Prevents DNS rebinding, which would make another site's requests look same-origin.
-        if isLocal, let host = request.headers.first(name: "Host"), !Self.isLocal(host) {
+        if isLocal, let host = request.headers.first(name: "Host"), !isOwn(host) {
             return
                 "this server listens on this machine only, and \(host) is not a local name; use "
-                + "localhost, or set admin.serverAddress"
+                + "localhost, or set admin.hostNames"
         }
         // Allow navigation from other sites, because a monitoring alert may link to the console.
         // The page itself holds no data, and cannot be framed.
@@ -47,19 +71,29 @@ struct BrowserGuard: Sendable {
     }
 
     /// - Parameter host: a host, with or without a port.
-    private static func isLocal(_ host: String) -> Bool {
-        let name: Substring
-        if host.first == "[" {
-            name = host.dropFirst().prefix { $0 != "]" }
-        } else {
-            name = host.prefix { $0 != ":" }
-        }
-        return ["localhost", "::1"].contains(name.lowercased()) || isLoopbackAddress(name)
-            || name.lowercased().hasSuffix(".localhost")
+    private func isOwn(_ host: String) -> Bool {
+        let name = Self.name(in: host)
+        return name == "localhost" || name.hasSuffix(".localhost") || names.contains(name)
+            || (try? SocketAddress(ipAddress: name, port: 0)) != nil
     }
 
-    private static func isLoopbackAddress(_ name: Substring) -> Bool {
-        let parts = name.split(separator: ".", omittingEmptySubsequences: false)
-        return parts.count == 4 && parts[0] == "127" && parts.allSatisfy { UInt8($0) != nil }
+    private static func name(in host: String) -> String {
+        let name =
+            host.first == "[" ? host.dropFirst().prefix { $0 != "]" } : host.prefix { $0 != ":" }
+        return name.dropLast(name.last == "." ? 1 : 0).lowercased()
+    }
+}
+
+extension BrowserGuard {
+    init(isLocal: Bool, _ configuration: ServerConfiguration) {
+        let listed = configuration.admin.hostNames?.split { ",;".contains($0) || $0.isWhitespace }
+            .map(String.init)
+        let member = configuration.ensemble?.member(configuration.core.server)
+        let others = [
+            configuration.admin.address, configuration.clientPortAddress,
+            configuration.encryption.secureClientPortAddress, Environment.machine.host,
+        ].compactMap(\.self)
+        let names: [String] = (listed ?? []) + (member?.addresses.map(\.host) ?? []) + others
+        self.init(isLocal: isLocal, names: names.map(Self.name), hasAllNames: listed != nil)
     }
 }

@@ -23,6 +23,10 @@ extension ConfigurationKey {
             "The address that the admin server binds.",
             default: "127.0.0.1", example: "0.0.0.0", note: "Apache: all addresses.")
         ConfigurationKey(
+            "admin.hostNames", .optionalText(\.admin.hostNames),
+            "The [names](console.md#host-names) by which browsers and proxies call it, comma-separated.",
+            example: "zk1.example.com", note: "Aviary's own key.")
+        ConfigurationKey(
             "admin.serverPort", .optionalPort(\.admin.port),
             "Its port. Unless it is set, a server whose port is taken starts without.",
             default: "8080", example: "8080")

@@ -26,9 +26,10 @@ extension ZooCfgReading {
                 throw refusal(top, "is not a path; write one as in \(top.key)=/orders")
             }
             let identity = try identity(in: who)
-            if identity.scheme == "sasl" {
-                throw refusal(
-                    who, "can never match, since streams have no SASL; use x509 or digest")
+            if identity.scheme == "digest",
+                let problem = configuration.security.problem(ofDigest: "\(identity.id)")
+            {
+                advise(who, problem)
             }
             configuration.privileges.grants.append(FeedGrant(identity, Path(top.value)))
         }

@@ -2,10 +2,6 @@ import AviaryWire
 import NIOCore
 
 extension Authenticator {
-    /// The first byte of a GSS-API initial token (RFC 2743, section 3.1). DIGEST-MD5 begins with an
-    /// empty token, so one port can serve both.
-    private static let initialTokenTag: UInt8 = 0x60
-
     /// Suspends the connection and asks the driver to check a token.
     ///
     /// - Returns: false if the token is not for Kerberos.
@@ -17,10 +13,10 @@ extension Authenticator {
         if case .idle(let begun) = connections[slot].kerberos {
             exchange = begun
         } else {
-            guard let begin = authentication.sasl.beginKerberos, connections[slot].sasl == nil,
-                token.first == Self.initialTokenTag || authentication.sasl.begin == nil
+            guard connections[slot].sasl == nil,
+                let begun = authentication.sasl.kerberos(for: token)
             else { return false }
-            exchange = begin()
+            exchange = begun
         }
         connections[slot].kerberos = .checking(exchange, xid: xid, token: token)
         context.effects.notices.append(.kerberosToken(connections[slot].id))

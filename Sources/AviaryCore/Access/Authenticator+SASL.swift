@@ -19,10 +19,7 @@ extension Authenticator {
             guard let token else { throw .unexpectedNull }
             var exchange = connections[slot].sasl ?? begin()
             let step = exchange.step(token)
-            if step == .refused || exchange.checkedUser != nil {
-                let attempt = LoginAttempt(
-                    scheme: SASLPolicy.scheme, user: exchange.checkedUser ?? "",
-                    from: connections[slot].remote)
+            if let attempt = exchange.attempt(endingIn: step, from: connections[slot].remote) {
                 guard admit(attempt, isCorrect: step != .refused, &context) else {
                     return connections.close(
                         slot, .authenticationFailed(scheme: attempt.scheme), &context)

@@ -8,6 +8,15 @@ package protocol SASLExchange: Sendable {
     var checkedUser: ByteString? { get }
 }
 
+extension SASLExchange {
+    /// The attempt that the throttle must admit before the client learns of a step; nil if the step
+    /// has checked nothing.
+    package func attempt(endingIn step: SASLStep, from remote: RemoteAddress) -> LoginAttempt? {
+        guard step == .refused || checkedUser != nil else { return nil }
+        return LoginAttempt(scheme: SASLPolicy.scheme, user: checkedUser ?? "", from: remote)
+    }
+}
+
 package enum SASLStep: Hashable, Sendable {
     /// A challenge that the client must answer.
     case challenge([UInt8])
@@ -36,6 +45,15 @@ package struct SASLPolicy: Sendable {
     package init() {}
 
     static let scheme: ByteString = "sasl"
+
+    /// The first byte of a GSS-API initial token (RFC 2743, section 3.1). DIGEST-MD5 begins with an
+    /// empty token, so one port can serve both.
+    private static let initialTokenTag: UInt8 = 0x60
+
+    /// Begins a Kerberos exchange; nil if a client's first token is not for Kerberos.
+    package func kerberos(for token: [UInt8]) -> (any KerberosExchange)? {
+        token.first == Self.initialTokenTag || begin == nil ? beginKerberos?() : nil
+    }
 
     package func identities(of user: ByteString) -> [Identity] {
         let identity = Identity(scheme: Self.scheme, id: user)

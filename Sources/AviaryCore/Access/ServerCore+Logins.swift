@@ -39,18 +39,6 @@ extension ServerCore {
     /// See `KnownDigests.isCorrect`.
     package func isCorrect(digest identity: Identity) -> Bool? { knownDigests.isCorrect(identity) }
 
-    /// The required schemes, if an HTTP caller has authenticated with none of them. Empty if these
-    /// identities may access nodes.
-    ///
-    /// The superuser is accepted under any scheme, because the admin server may have no other way
-    /// to authenticate an operator.
-    package func missingSchemes(of identities: [Identity]) -> [ByteString] {
-        let isEnough = identities.contains {
-            $0 == .superUser || settings.requiredSchemes.contains($0.scheme)
-        }
-        return isEnough ? [] : settings.requiredSchemes
-    }
-
     /// Records that a connection has completed its TLS handshake.
     ///
     /// - Parameter name: the subject of the client's certificate, in Java's format; nil if the

@@ -13,7 +13,7 @@ package struct AuditEntry: Hashable, Sendable {
         case reconfigure
         /// An ephemeral node was deleted because its session ended.
         case expiry
-        /// An administrator closed a session. This and the following cases are HTTP requests.
+        /// An administrator closed a session. This and the following cases are words or HTTP requests.
         case closeSession
         /// A snapshot of the tree was taken.
         case snapshot
@@ -21,6 +21,7 @@ package struct AuditEntry: Hashable, Sendable {
         case restore
         /// Connections were closed, so that their clients move.
         case shed
+        case reload
         /// A stream of the change feed, or of a continuous backup, was opened.
         case changes
         case backup

@@ -3,8 +3,8 @@ package import AviaryWire
 /// An administrator's order to close connections, so that their clients move to other members with
 /// their sessions.
 package struct Shedding: Sendable {
-    private let percentage: Int
-    private let session: SessionID?
+    package let percentage: Int
+    package let session: SessionID?
     private let host: ByteString?
 
     /// - Parameter percentage: of the connections that match `session` and `host`, from 0 to 100.

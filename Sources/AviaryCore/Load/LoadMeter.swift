@@ -9,6 +9,13 @@ package struct LoadSource: Hashable, Sendable {
     package var identities: [Identity] = []
 }
 
+extension LoadSource {
+    /// A caller without a session.
+    package init(_ remote: RemoteAddress, _ identities: [Identity]) {
+        self.init(host: remote.host, identities: identities)
+    }
+}
+
 /// The load since the last `LoadReading`, except for the counts of open connections, which each
 /// keep their own.
 struct LoadMeter: ~Copyable, Sendable {

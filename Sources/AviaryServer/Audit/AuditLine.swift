@@ -93,6 +93,7 @@ extension AuditEntry.Operation {
         case .snapshot: "snapshot"
         case .restore: "restore"
         case .shed: "shed"
+        case .reload: "reload"
         case .changes: "changes"
         case .backup: "backup"
         }

@@ -1,7 +1,6 @@
+import AviaryConfiguration
 import AviaryCore
-import AviaryLoad
 import AviarySockets
-import AviaryStorage
 import AviarySystem
 import AviaryTLS
 import AviaryWire
@@ -46,6 +45,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private var id: ConnectionID?
     /// The name in the client's verified certificate.
     private var certificate: ByteString?
+    /// The SASL login before a word; nil for most connections.
+    private var preamble: SASLPreamble?
     /// Nil unless the connection uses TLS.
     private var records: FrameSplitter?
     private var context: ChannelHandlerContext?
@@ -331,42 +332,55 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
 
     /// - Returns: whether the connection sent a four letter word; nil if more bytes are needed.
     private func takeWord() -> Bool? {
-        guard let word = opening.getString(at: opening.readerIndex, length: 4) else { return nil }
-        if word == SnapshotSender.word {
-            sendSnapshot()
+        guard let word = opening.getString(at: opening.readerIndex, length: 4), let context else {
+            return nil
+        }
+        if word == SASLWord.word {
+            guard let token = SASLWord.takeToken(from: &opening, headBytes: 4) else { return nil }
+            preamble = preamble ?? SASLPreamble(on: context.channel, words.monitor)
+            // The client has to wait for the reply to each token.
+            if opening.readableBytes > 0 { close() } else { preamble?.take(token) }
+            return nil
+        }
+        if let preamble, preamble.identities == nil || OwnWord(rawValue: word) == nil {
+            close()
             return true
         }
-        if word == LoadQuery.word || word == FeedQuery.word, let context {
-            let rest = opening.readableBytesView.dropFirst(4)
-            guard let request = WordRequest(rest, on: context.channel, certificate: certificate)
-            else { return nil }
-            if let id { driver.enter { core, _, _ in core.countWord(on: id) } }
-            if word == LoadQuery.word {
-                words.load(request, then: awaitAnswer(context))
-            } else {
-                detach(context)
-                FeedWord.start(request, context, words.monitor)
-            }
-            return true
-        }
-        if word == LocalDiagnosis.prefix, let context {
-            guard let inner = opening.getString(at: opening.readerIndex + 4, length: 4) else {
-                return nil
-            }
-            answer(
-                inner, mask: nil, with: LocalDiagnosis.words(for: context.channel, words), context)
+        if let own = OwnWord(rawValue: word) {
+            guard var request = WordRequest(own, opening, on: context.channel) else { return nil }
+            (request.certificate, request.saslIdentities) = (
+                certificate, preamble?.identities ?? []
+            )
+            answer(request, context)
             return true
         }
         let mask = opening.getInteger(at: opening.readerIndex + 4, as: Int64.self)
         if word == "stmk" && mask == nil && words.allows(word) { return nil }
-        guard FourLetterWords.isWord(word), let context else { return false }
-        answer(word, mask: mask, with: words, context)
+        guard FourLetterWords.isWord(word) else { return false }
+        answer(word, mask: mask, context)
         return true
     }
 
-    private func answer(
-        _ word: String, mask: Int64?, with words: FourLetterWords, _ context: ChannelHandlerContext
-    ) {
+    private func answer(_ request: WordRequest, _ context: ChannelHandlerContext) {
+        if let id { driver.enter { core, _, _ in core.countWord(on: id) } }
+        switch request.word {
+        case .load: words.load(request, then: awaitAnswer(context))
+        case .diagnosis: words.diagnose(request, then: awaitAnswer(context))
+        case .rootACL: words.rootACL(request, then: awaitAnswer(context))
+        case .shed: words.shed(request, then: awaitAnswer(context))
+        case .reload: words.reload(request, then: awaitAnswer(context))
+        case .feed:
+            detach(context)
+            FeedWord.start(request, context, words.monitor)
+        case .snapshot:
+            guard let refusal = SnapshotSender.start(request, words.monitor) else {
+                return detach(context)
+            }
+            close(after: ByteBuffer(string: refusal))
+        }
+    }
+
+    private func answer(_ word: String, mask: Int64?, _ context: ChannelHandlerContext) {
         if let id { driver.enter { core, _, _ in core.countWord(on: id) } }
         let port = context.channel.localAddress?.port ?? 0
         guard words.isList(word) else {
@@ -385,15 +399,6 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             handler.value.state = .open
             handler.value.close(after: answer)
         }
-    }
-
-    private func sendSnapshot() {
-        guard let context, id != nil else { return }
-        if let refusal = SnapshotSender.start(on: context.channel, certificate: certificate, words)
-        {
-            return close(after: ByteBuffer(string: refusal))
-        }
-        detach(context)
     }
 
     /// Takes the connection away from the core, which closes connections that have no session and

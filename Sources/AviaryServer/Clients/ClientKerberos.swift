@@ -57,7 +57,19 @@ extension ServerDriver {
     /// Checks a client's token off the event loops, and passes the result to the core.
     func checkKerberosToken(of id: ConnectionID) {
         guard let check = state.withLock({ $0.core.kerberosCheck(of: id) }) else { return }
-        check.exchange.step(check.token) { [self, remote = check.remote] step in
+        self.check(check.token, with: check.exchange, from: check.remote) { [self] step in
+            enter { core, effects, now in
+                core.finishKerberosCheck(of: id, step, at: now, into: &effects)
+            }
+        }
+    }
+
+    /// Checks a token, and logs a failure. `completion` may run on any thread.
+    func check(
+        _ token: [UInt8], with exchange: any KerberosExchange, from remote: RemoteAddress,
+        then completion: @escaping @Sendable (KerberosStep) -> Void
+    ) {
+        exchange.step(token) { [self] step in
             if isStopped { return }
             switch step {
             case .challenge, .authenticated: break
@@ -67,9 +79,7 @@ extension ServerDriver {
                     "Authentication failed for scheme: sasl; Kerberos: \(reason.asLogText)")
             case .busy: report("Kerberos overloaded", of: remote, KerberosError.busy.description)
             }
-            enter { core, effects, now in
-                core.finishKerberosCheck(of: id, step, at: now, into: &effects)
-            }
+            completion(step)
         }
     }
 }

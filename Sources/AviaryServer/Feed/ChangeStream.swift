@@ -99,25 +99,12 @@ package final class ChangeStream: Sendable {
     private static func refusal(
         of caller: Caller, _ format: FeedStream.Format, _ monitor: Monitor
     ) -> FeedError? {
-        let grants = format == .backup ? [] : monitor.reloadedSettings.withLock { $0.privileges.grants }
-        let isGranted = grants.contains { $0.covers(format.path, for: caller.identities) }
-        let isPermitted = monitor.read { $0.missingSchemes(of: caller.identities).isEmpty }
-            && (isGranted || monitor.isAdministrator(caller))
-        switch format {
-        case .backup where !isPermitted:
-            return FeedError(
-                .forbidden,
-                "a continuous backup needs an administrator; check the certificate, or the password "
-                    + "against the superuser's, or set administrators in zoo.cfg")
-        case .backup where !monitor.settings.admin.servesBackups:
-            return FeedError(
-                .forbidden, "network backups are disabled; set networkBackup.enabled=true")
-        case .changes where !isPermitted:
-            return FeedError(
-                .forbidden,
-                "following this path needs an administrator or a grant; check the login, or set "
-                    + "administrators, or feed.NAME.identity and feed.NAME.path in zoo.cfg")
-        case .backup, .changes: return nil
+        do {
+            try monitor.authorize(
+                format == .backup ? .backUp : .follow, at: format.path, by: caller)
+            return nil
+        } catch {
+            return FeedError(error)
         }
     }
 
@@ -178,6 +165,9 @@ package final class ChangeStream: Sendable {
             source, at: now, snapshots: Self.open(monitor.settings.snapshotDirectory),
             logs: Self.open(monitor.settings.logDirectory))
         charge(bytes.count, &state)
+        monitor.loadRecorder.count(
+            streamedBytes: bytes.count, operation: format == .backup ? "backup" : "changes",
+            path: format.path, to: caller)
         return bytes
     }
 
@@ -224,5 +214,11 @@ package final class ChangeStream: Sendable {
     ) -> EventLoopFuture<Void> {
         let stall = channel.eventLoop.scheduleTask(in: stallLimit) { channel.close(promise: nil) }
         return write.always { _ in stall.cancel() }
+    }
+}
+
+extension FeedError {
+    init(_ refusal: AccessRefusal) {
+        self.init(refusal.kind == .busy ? .busy : .forbidden, refusal.message)
     }
 }

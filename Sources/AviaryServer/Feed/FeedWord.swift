@@ -1,5 +1,4 @@
 import AviaryStorage
-import FoundationEssentials
 import NIOCore
 
 /// Answers the word `feed` on a client port, for `aviary changes` and `aviary backup --follow`.
@@ -40,13 +39,15 @@ final class FeedWord: ChannelInboundHandler {
         let output = Output(
             channel: context.channel, hasBegun: NIOLoopBoundBox(false, eventLoop: context.eventLoop)
         )
-        guard let query = try? JSONDecoder().decode(FeedQuery.self, from: Data(request.arguments))
-        else {
+        guard let query = request.decoded(as: FeedQuery.self) else {
             let advice = "the arguments are malformed; write them as in feed {\"path\": \"/app\"}"
             return ChangeStream.end(output, with: FeedError(.malformed, advice))
         }
-        guard let caller = request.caller(auth: query.auth, monitor) else {
-            return ChangeStream.end(output, with: FeedError(.forbidden, "the login was refused"))
+        let caller: Caller
+        do {
+            caller = try request.caller(monitor)
+        } catch {
+            return ChangeStream.end(output, with: FeedError(error))
         }
         do {
             try context.pipeline.syncOperations.addHandler(

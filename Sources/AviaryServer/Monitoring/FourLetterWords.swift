@@ -41,9 +41,7 @@ final class FourLetterWords: Sendable {
     func allows(_ word: String) -> Bool { word == Self.waitingWord || whitelist.allows(word) }
 
     /// Whether a connection's first bytes are a command, and not the start of a frame.
-    static func isWord(_ word: String) -> Bool {
-        word == waitingWord || FourLetterWordWhitelist.known.contains(word)
-    }
+    static func isWord(_ word: String) -> Bool { Action(word: word) != nil }
 
     /// Whether the answer's size grows with the data, in which case it must not be built on an
     /// event loop.

@@ -13,8 +13,20 @@ final class LoadRecorder: Sendable {
     private let queue = DispatchQueue(label: "aviary.load")
     private let history = Mutex(
         LoadHistory(seed: .random(in: 1...UInt64.max), at: Clock.now.monotonicMilliseconds))
+    private let streams = Mutex(StreamLoad())
 
     init(_ driver: ServerDriver) { self.driver = driver }
+
+    /// Counts bytes that are sent to a feed reader or a backup.
+    func count(streamedBytes: Int, operation: String, path: Path, to caller: Caller) {
+        let source = LoadSource(caller.remote, caller.identities)
+        let name = String(decoding: path.bytes.prefix(Self.maximumPathBytes), as: UTF8.self)
+        streams.withLock {
+            $0.add(byteCount: streamedBytes, operation: operation, path: name, to: source)
+        }
+    }
+
+    private static let maximumPathBytes = 256
 
     /// Call once a second.
     func record() { queue.async { self.takeReading() } }
@@ -37,7 +49,10 @@ final class LoadRecorder: Sendable {
 
     private func takeReading() {
         let reading = driver.state.withLock { LoadReading(takingFrom: &$0.core, at: Clock.now) }
-        let stall = history.withLock { $0.add(reading, at: Clock.now.monotonicMilliseconds) }
+        let streamed = streams.withLock { exchange(&$0, with: StreamLoad()) }
+        let stall = history.withLock {
+            $0.add(reading, streams: streamed, at: Clock.now.monotonicMilliseconds)
+        }
         guard let stall else { return }
         let worst = stall.worst
         var metadata: Logger.Metadata = [

@@ -3,19 +3,6 @@ package import AviaryWire
 import NIOCore
 import Synchronization
 
-/// The user on whose behalf the admin server acts.
-package struct Caller: Sendable {
-    let remote: RemoteAddress
-    let identities: [Identity]
-    /// Whether the ACL of `/` can make this caller an administrator, which holds only on the admin port.
-    package var honorsRootACL = false
-
-    package init(remote: RemoteAddress, identities: [Identity]) {
-        self.remote = remote
-        self.identities = identities
-    }
-}
-
 package protocol TreeObserver: Sendable {
     /// Called on any thread, outside the server's lock.
     func treeChanged(_ type: WatchEventType, _ path: ByteString, _ zxid: Zxid, _ audience: Audience)
@@ -53,14 +40,6 @@ extension Monitor {
     /// Counts a login against the throttle. Returns false if the login is throttled.
     package func admit(_ attempt: LoginAttempt, isCorrect: Bool) -> Bool {
         driver.admit(attempt, isCorrect: isCorrect)
-    }
-
-    package func admit(_ identities: [Identity]?, scheme: ByteString, from remote: RemoteAddress)
-        -> Bool
-    {
-        driver.enter { core, effects, now in
-            core.admit(identities, scheme: scheme, from: remote, at: now, into: &effects)
-        }
     }
 
     /// Has no effect while another snapshot is being written.

@@ -1,7 +1,7 @@
 import AviaryConfiguration
 package import AviaryCore
 package import AviaryLoad
-package import AviaryWire
+import AviaryWire
 import Logging
 package import NIOCore
 
@@ -14,12 +14,11 @@ extension Monitor {
         return promise.futureResult
     }
 
-    /// A report as a reader with these identities may see it. Takes the lock once for each path.
-    package func redacted(_ report: LoadReport, for identities: [Identity]) -> LoadReport {
-        if currentSettings.privileges.includesAdministrator(identities) { return report }
-        let reader = read {
-            $0.missingSchemes(of: identities).isEmpty ? $0.reader(with: identities) : nil
-        }
+    /// A report as the caller may see it. Takes the lock once for each path.
+    package func redacted(_ report: LoadReport, for caller: Caller) -> LoadReport {
+        if permits(.seePrivate, by: caller) { return report }
+        let reader =
+            permits(.browse, by: caller) ? read { $0.reader(with: caller.identities) } : nil
         var report = report
         report.redact { path in
             if settings.admin.exposesPaths { return path }
@@ -38,10 +37,12 @@ extension Monitor {
         let hasCertificate =
             keys.sslQuorum && !keys.portUnification && keys.members.clientAuth == "need"
         let isTrusted = hasCertificate || keys.memberSASL.serverRequires
+        let stranger = Caller(remote: RemoteAddress(channel.remoteAddress), identities: [])
         loadRecorder.report(seconds: seconds, for: channel) { [self] report in
             var answers: [String: String] = [:]
             if isWhitelisted {
-                answers[LoadQuery.word] = jsonLine(isTrusted ? report : redacted(report, for: []))
+                answers[LoadQuery.word] = jsonLine(
+                    isTrusted ? report : redacted(report, for: stranger))
             }
             let reply = StatusRequest.reply(answers)
             driver.execute(on: channel.eventLoop) {
@@ -51,12 +52,13 @@ extension Monitor {
     }
 
     /// - Returns: the number of connections closed.
-    package func shed(_ order: Shedding) -> Int {
+    package func shed(_ order: Shedding, by caller: Caller) -> Int {
         let count = driver.enter { core, effects, _ in
             order.apply(to: &core, seed: .random(in: 1...UInt64.max), into: &effects)
         }
         driver.logger.notice(
             "an administrator has shed connections", metadata: ["count": "\(count)"])
+        audit(.shed, of: order.session ?? .none, by: caller, isSuccess: true)
         return count
     }
 }

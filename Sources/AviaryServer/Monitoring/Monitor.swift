@@ -13,6 +13,8 @@ package final class Monitor: Sendable {
     let loadRecorder: LoadRecorder
     let feed = ChangeFeed()
     let reloadedSettings: Mutex<ServerConfiguration>
+    /// See `Server.onReloadRequest`.
+    let requestReload = Mutex<(@Sendable (@escaping Server.ReloadCompletion) -> Void)?>(nil)
     private let startedAt: Int64
     private let history = Mutex(MetricHistory())
     /// See `ownStatus`.
@@ -26,7 +28,7 @@ package final class Monitor: Sendable {
         loadRecorder = LoadRecorder(driver)
         reloadedSettings = Mutex(configuration.configuration)
         startedAt = Clock.now.monotonicMilliseconds
-        driver.enter { core, _, _ in core.adopt(configuration.configuration.privileges) }
+        adopt(settings.privileges)
     }
 
     package var settings: ServerConfiguration { configuration.configuration }
@@ -56,7 +58,8 @@ package final class Monitor: Sendable {
     package var metrics: Metrics {
         let rootACL = read { $0.tree.acl(of: .root) }
         let isClaimable = reloadedSettings.withLock { $0.isAdminPortClaimable(rootACL: rootACL) }
-        return Metrics(driver, configuration, startedAt: startedAt, isAdminPortClaimable: isClaimable)
+        return Metrics(
+            driver, configuration, startedAt: startedAt, isAdminPortClaimable: isClaimable)
     }
 
     /// Resets the statistics. The totals reported to Prometheus are not reset.

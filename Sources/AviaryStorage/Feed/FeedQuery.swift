@@ -2,16 +2,12 @@ import AviaryWire
 
 /// A reader's request, as the arguments of the word `feed`.
 package struct FeedQuery: Codable, Sendable {
-    package static let word = "feed"
-
     /// The subtree; nil means `/`.
     package var path: String?
     /// The cursor; nil to begin with the tree.
     package var after: String?
     /// Asks for `FeedStream.Format.backup`.
     package var backup: Bool?
-    /// A login, as in `digest:super:secret`.
-    package var auth: String?
 
     package init(path: String? = nil, after: String? = nil, backup: Bool? = nil) {
         self.path = path

@@ -7,6 +7,7 @@ final class PeerVerification {
     private var expectation: TLSExpectation
     /// The context whose trust store verified the peer.
     private var owner: TLSContext
+    private var isGuest = false
     private var chain: [TLSCertificate] = []
     private var leaf: TLSCertificate? { chain.first }
     /// Whether the peer's certificates have arrived.
@@ -51,7 +52,7 @@ final class PeerVerification {
             check([resumed], isResumed: true)
         }
         hasBegun = true
-        return leaf.map { TLSPeer($0, isPinned: verifier.trust.contains($0)) }
+        return leaf.map { TLSPeer($0, isPinned: verifier.trust.contains($0), isGuest: isGuest) }
     }
 
     /// Registers an accepted peer's connection, so that it can be closed if the certificate is
@@ -67,10 +68,10 @@ final class PeerVerification {
             return verifier.refusal(of: chain, as: expectation.roles, names: expectation.names)
         }
         refusal = verdict(of: verifier)
-        if refusal?.cause == .issuer, let (name, context) = expectation.guest,
-            leaf?.shownName == name
+        if refusal?.cause == .issuer, let (names, context) = expectation.guests,
+            let leaf, names.contains(leaf.shownName)
         {
-            owner = context
+            (owner, isGuest) = (context, true)
             refusal = verdict(of: context.verifier)
         }
     }

@@ -8,8 +8,11 @@ package struct TLSPeer: Sendable {
     package let name: String
     private let certificate: TLSCertificate
     private let isPinned: Bool
+    /// Whether the certificate was accepted only by `TLSExpectation.guests`.
+    package let isGuest: Bool
 
-    init(_ certificate: TLSCertificate, isPinned: Bool) {
+    init(_ certificate: TLSCertificate, isPinned: Bool, isGuest: Bool) {
+        self.isGuest = isGuest
         self.isPinned = isPinned
         self.certificate = certificate
         name = certificate.name
@@ -31,8 +34,8 @@ package struct TLSExpectation: Sendable {
     package var roles: [TLSRole]
     /// Further acceptable names, looked up only if none of `names` matches.
     package var otherNames: (@Sendable () -> EventLoopFuture<[String]>)?
-    /// An additional subject to accept, provided that the given context trusts its certificate.
-    package var guest: (name: String, context: TLSContext)?
+    /// Additional subjects to accept, provided that the given context trusts their certificates.
+    package var guests: (names: [String], context: TLSContext)?
 
     package init(roles: [TLSRole], names: [String]? = nil) {
         self.roles = roles

@@ -15,7 +15,7 @@ package struct BackupCommand: AsyncParsableCommand {
         abstract: "Back up a server, from its files or over the network.",
         usage: """
             aviary backup <zoo.cfg or data-dir> <out> [--log-dir <directory>] [--all] [--json]
-            aviary backup <out> --client-dir <directory> [--server <host:port>] [--json]
+            aviary backup <out> <login options> [--server <host:port>] [--json]
             aviary backup --follow <out> [--keep <duration>] [--server <host:port,…>] [--json]
             """,
         discussion: """
@@ -30,11 +30,11 @@ package struct BackupCommand: AsyncParsableCommand {
             transactions can be restored, as far back as autopurge has kept them. Given a zoo.cfg, \
             it asks the member whether it is in sync, records that, and warns if not.
 
-            With OUT alone, it downloads a snapshot from an Aviary server's TLS client port. That \
-            needs the superuser's certificate: in an ensemble from `aviary init`, the client admin.
+            With OUT alone, it downloads a snapshot from an Aviary server's client port. That \
+            needs an administrator's login: in an ensemble from `aviary init`, the client admin.
 
             With --follow, it downloads a snapshot, and then appends each transaction to OUT until it \
-            is stopped. It needs an administrator's certificate or password, continues on another of \
+            is stopped. It needs an administrator's login too, continues on another of \
             the named servers if one fails, and resumes when it is started again. With --json it \
             prints one object for each event: time, event, message.
 
@@ -103,7 +103,7 @@ package struct BackupCommand: AsyncParsableCommand {
     private var source: String? { dataDir ?? paths.dropLast().first }
 
     private static let sourceAdvice =
-        "Name what to back up: aviary backup ZOO_CFG OUT, or over the network with TLS: aviary "
+        "Name what to back up: aviary backup ZOO_CFG OUT, or over the network as an administrator: aviary "
         + "backup OUT --client-dir ENSEMBLE/clients/admin."
 
     private static let defaultRetention = Retention(milliseconds: 7 * 86_400_000)
@@ -217,11 +217,12 @@ package struct BackupCommand: AsyncParsableCommand {
 
     private func download(to target: NewDirectory) async throws -> Result {
         let servers = try connection.options()
-        guard let tls = try servers.encryption.tls() else {
+        let logins = try servers.logins()
+        guard logins.tls != nil || logins.hasLogin else {
             throw ValidationError(Self.sourceAdvice)
         }
         var copy = try create(target)
-        let name = try await SnapshotFetch.run(servers, tls: tls, into: copy.directory)
+        let name = try await SnapshotFetch.run(servers, WordClient(logins), into: copy.directory)
         var recovery = Recovery(.tools)
         let tree: DataTree
         do throws(StorageError) {

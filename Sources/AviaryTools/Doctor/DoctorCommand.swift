@@ -13,8 +13,8 @@ package struct DoctorCommand: AsyncParsableCommand {
             the other members are found from its member list. It opens and closes sessions, and \
             changes nothing else.
 
-            Most checks need four letter words from 4lw.commands.whitelist. An Aviary server \
-            without that key can be examined completely over loopback. Skipped checks, and members \
+            An Aviary server lets an administrator run all checks. Others need the four letter words \
+            in 4lw.commands.whitelist, or loopback if that key is not set. Skipped checks, and members \
             that could not be examined, are reported as unknown.
 
             Examples:
@@ -69,7 +69,8 @@ package struct DoctorCommand: AsyncParsableCommand {
             for check in checks { writeToStandardOutput("\(check.name)\n") }
             return
         }
-        let probe = try ServerProbe(connection, arguments: servers)
+        var probe = try ServerProbe(connection, arguments: servers)
+        probe.bypassesWhitelist = true
         let facts = await Examination(probe: probe, pause: seconds.duration)
             .facts()
         guard facts.members.contains(where: { $0.reach == .answers }) else {

@@ -102,6 +102,9 @@ struct Examination: Sendable {
         {
             visit.facts.now.load = report
         }
+        if visit.rootACL == nil, sample.version?.isAviary == true {
+            visit.rootACL = await probe.rootACL(at: endpoint)
+        }
         if sample.version?.isAviary == false { visit.facts.isAdminOpen = await isAdminOpen(host) }
         // Skip the TLS probe if the server reports the expiry itself, as Aviary does. Aviary would
         // count a handshake without a client certificate as a failed login.

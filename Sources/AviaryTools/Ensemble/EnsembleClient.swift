@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryCommandLine
+import AviaryCore
 import AviaryDoctor
 import AviaryWire
 import Zab
@@ -63,11 +64,11 @@ struct EnsembleClient: Sendable {
     /// requests carry a wrong version, so they fail after passing those checks.
     func checkPermission(_ members: EnsembleConfiguration, toReconfigure: Bool) async throws {
         try await withSession { zk in
-            try await Self.expectingBadVersion { () throws(ClientError) in
+            try await Self.expectingBadVersion(zk) { () throws(ClientError) in
                 guard toReconfigure else { return }
                 try await zk.reconfig(members: members.lines, version: .max)
             }
-            try await Self.expectingBadVersion { () throws(ClientError) in
+            try await Self.expectingBadVersion(zk) { () throws(ClientError) in
                 try await zk.setData("/zookeeper/config", members.text.bytes, version: .max)
             }
         }
@@ -153,7 +154,7 @@ struct EnsembleClient: Sendable {
     }
 
     private static func expectingBadVersion(
-        _ request: () async throws(ClientError) -> Void
+        _ zk: ZooKeeper, _ request: () async throws(ClientError) -> Void
     ) async throws {
         do {
             try await request()
@@ -165,10 +166,11 @@ struct EnsembleClient: Sendable {
                     description: "reconfiguration is disabled; add reconfigEnabled=true to every "
                         + "zoo.cfg, and restart the members one at a time")
             case .noAuth:
+                let own = ((try? await zk.whoAmI()) ?? []).map(\.redactedText)
                 throw Failure(
-                    description: "only the administrator may change members; pass the admin "
-                        + "certificate with --cert, or the superuser's login with --auth or --sasl-user"
-                )
+                    description: "only the administrators may change members, and the server sees "
+                        + "\(own.joined(separator: " and ")). Check the login, use a superuser's, or "
+                        + "add this one to administrators in every zoo.cfg")
             default: throw error
             }
         }

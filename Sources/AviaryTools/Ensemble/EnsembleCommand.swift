@@ -18,8 +18,8 @@ package struct EnsembleCommand: AsyncParsableCommand {
             --dry-run stops there. If a step fails, the earlier ones are rolled back. An \
             interrupted command finishes when it is run again, and a finished one changes nothing.
 
-            Only the administrator may change members: pass the admin certificate, or a login with \
-            --auth or in AVIARY_AUTH, which other users of the machine cannot see.
+            Only an administrator may change members, with any login. Unlike --auth, a password in \
+            AVIARY_AUTH is hidden from other users of the machine.
 
             Examples:
               aviary ensemble status --server zk1:2181

@@ -108,7 +108,7 @@ struct ChangesCommand: AsyncParsableCommand {
             saved = (cursor, .now - Self.saveInterval)
         }
 
-        func take(_ message: FeedDecoder.Message, from connection: FeedConnection) -> Bool {
+        func take(_ message: FeedDecoder.Message, from connection: WordConnection) -> Bool {
             switch message {
             case .change(let line, let next):
                 pending.append(line.readableBytesSpan)

@@ -79,7 +79,7 @@ final class ContinuousBackup: FeedConsumer {
 
     // MARK: The stream
 
-    func take(_ message: FeedDecoder.Message, from connection: FeedConnection) throws -> Bool {
+    func take(_ message: FeedDecoder.Message, from connection: WordConnection) throws -> Bool {
         switch message {
         case .reset: download = SnapshotDownload(into: try folder.prepareIncoming())
         case .snapshot(let piece): try download?.append(piece)

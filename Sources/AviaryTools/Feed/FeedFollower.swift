@@ -1,15 +1,16 @@
 import ArgumentParser
 import AviaryClient
 import AviaryCommandLine
-import AviaryLoad
+import AviaryConfiguration
 import AviaryStorage
+import NIOCore
 
 /// Receives the messages of the streams that a `FeedFollower` opens.
 protocol FeedConsumer: AnyObject {
     /// Where the next stream begins; nil to begin with the tree.
     var cursor: FeedCursor? { get }
     /// - Returns: false to stop following.
-    func take(_ message: FeedDecoder.Message, from connection: FeedConnection) throws -> Bool
+    func take(_ message: FeedDecoder.Message, from connection: WordConnection) throws -> Bool
     /// Called whenever the consumer has taken all that has arrived, and when a stream has ended.
     func pause(hasEnded: Bool) throws
     /// Reports a change of server, or a server's problem.
@@ -32,21 +33,21 @@ struct FeedFollower {
         .diverged, .expired, .malformed, .forbidden,
     ]
     private static let retryInterval = Duration.milliseconds(250)
+    /// A server sends a progress mark every second.
+    private static let silenceLimit = TimeAmount.seconds(5)
 
     private let hosts: [Host]
-    private let transport: Transport
-    private var query: FeedQuery
+    private let words: WordClient
+    private let query: FeedQuery
 
     /// - Throws: an exit code if the options cannot be used.
     init(_ connection: AuthenticatedServers, _ query: FeedQuery) throws {
         let options = try connection.options()
         self.query = query
-        self.query.auth = options.credentials.first?.wordArgument
-        let tls = try options.encryption.tls()
+        words = try WordClient(options.logins())
         let servers: ConnectString
         do throws(ClientError) {
             servers = try ConnectString(options.server)
-            if let tls { transport = try .tls(tls) } else { transport = .tcp }
         } catch {
             throw ToolExit.unusable(error.cause)
         }
@@ -104,14 +105,16 @@ struct FeedFollower {
         var decoder = FeedDecoder()
         var (hasServed, hasWaited) = (false, false)
         do {
-            let connection = try await FeedConnection.open(
-                host, over: transport, request: "\(FeedQuery.word) \(jsonLine(query))\n")
+            let connection = try await words.open(
+                .feed, query, at: host, silenceLimit: Self.silenceLimit)
             defer { connection.close() }
             while !Task.isCancelled {
                 decoder.append(try await connection.read())
                 while let message = try decoder.next() {
                     if case .error(let error) = message {
-                        return .refused(error, hasServed: hasServed)
+                        let note = error.kind == .forbidden ? connection.loginNote : ""
+                        return .refused(
+                            FeedError(error.kind, error.message + note), hasServed: hasServed)
                     }
                     if !hasServed, message.provesService {
                         hasServed = true
@@ -130,11 +133,13 @@ struct FeedFollower {
                 try consumer.pause(hasEnded: false)
             }
             return .stopped
-        } catch ConnectionFailure.closed {
+        } catch WordFailure.login(let reason) {
+            return .refused(FeedError(.forbidden, "\(host) \(reason)"), hasServed: hasServed)
+        } catch WordFailure.connection(.closed) {
             let advice = "; it may need TLS, or run Apache ZooKeeper or an earlier Aviary"
             return .interrupted(
                 "closed the connection" + (hasServed ? "" : advice), hasServed: hasServed)
-        } catch let failure as ConnectionFailure {
+        } catch let failure as WordFailure {
             return .interrupted(failure.description, hasServed: hasServed)
         } catch is FeedDecoder.Unreadable {
             return .interrupted(

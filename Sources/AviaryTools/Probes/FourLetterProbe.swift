@@ -6,7 +6,7 @@ import NIOPosix
 struct FourLetterProbe: Sendable {
     let host: Host
     let transport: Transport
-    private static let limit = TimeAmount.seconds(3)
+    static let limit = TimeAmount.seconds(3)
 
     init(host: String, port: Int, over transport: Transport = .tcp) {
         self.host = Host(name: host, port: port)
@@ -68,7 +68,7 @@ final class WordExchange: ChannelInboundHandler {
     typealias OutboundOut = ByteBuffer
 
     /// The limit on an answer's size, which is more than any server sends.
-    private static let maximumResponseBytes = 8 << 20
+    static let maximumResponseBytes = 8 << 20
 
     private let word: String
     private let ended: (_ answer: String, _ failure: (any Error)?) -> Void

@@ -1,6 +1,7 @@
 import ArgumentParser
 import AviaryClient
 import AviaryCommandLine
+import AviaryConfiguration
 import AviaryDoctor
 import AviaryLoad
 import AviaryWire
@@ -11,7 +12,10 @@ struct ServerProbe: Sendable {
     /// The servers that the operator named.
     let hosts: [Host]
     private let client: ClientConfiguration
-    private let transport: Transport
+    let words: WordClient
+    /// Whether to ask again with the login when the whitelist lacks a word. `ensemble` does not,
+    /// since a member that has another password would soon throttle its polling.
+    var bypassesWhitelist = false
 
     static let sessionLimit = Duration.seconds(3)
     /// The delay before probing again to confirm that there are two leaders. Servers answer at
@@ -26,17 +30,12 @@ struct ServerProbe: Sendable {
             let named = arguments + [options.namedServers].compactMap(\.self)
             options.server = named.joined(separator: ",")
         }
-        var client = ClientConfiguration()
-        client.tls = try options.encryption.tls()
-        client.use(try options.sasl.login())
-        client.credentials = options.credentials
+        var client = try options.logins()
         client.requestTimeout = Self.sessionLimit
         self.client = client
+        words = try WordClient(client)
         do throws(ClientError) {
             hosts = try ConnectString(options.server).hosts
-            var transport = Transport.tcp
-            if let tls = client.tls { transport = try .tls(tls) }
-            self.transport = transport
         } catch {
             throw ToolExit.unusable(error.cause)
         }
@@ -104,34 +103,54 @@ struct ServerProbe: Sendable {
         }
     }
 
-    /// Sends a four letter word. If a local Aviary server refuses it, retries with the prefix
-    /// `diag`, which a server without a configured whitelist accepts from its own machine.
+    /// Sends a four letter word. If an Aviary server refuses it, retries with the prefix `diag`, which is
+    /// for administrators, and for the server's own machine if it has no whitelist.
     private func answer(to word: String, _ endpoint: MemberLocator.Endpoint, _ sample: MemberSample)
         async -> String?
     {
         let answer = await fourLetterProbe(endpoint).ask(word)
-        let isLocal = endpoint.host.isSocket || HostAddresses.isLoopback(endpoint.host.name)
-        guard let answer, MemberSample.isRefusal(answer), isLocal, sample.version?.isAviary == true
+        guard let answer, MemberSample.isRefusal(answer), sample.version?.isAviary == true,
+            OwnWord.diagnosticWords.contains(word)
         else { return answer }
-        // Earlier releases do not know `diag` and close the connection; keep the original refusal
-        // then.
-        return await fourLetterProbe(endpoint).ask("diag" + word).flatMap { $0.isEmpty ? nil : $0 }
-            ?? answer
+        var second: String?
+        if bypassesWhitelist, hasLogin || isEncrypted {
+            second = try? await words(for: endpoint).answer(
+                to: .diagnosis, inner: word, at: endpoint.host
+            ).text
+        }
+        if second == nil, endpoint.host.isSocket || HostAddresses.isLoopback(endpoint.host.name) {
+            second = await fourLetterProbe(endpoint).ask(OwnWord.diagnosis.rawValue + word)
+        }
+        // Releases without `diag` close the connection. For others, an empty `hash` is an answer.
+        let mayBeEmpty = word == "hash" && sample.settings != nil
+        return second.flatMap { $0.isEmpty && !mayBeEmpty ? nil : $0 } ?? answer
+    }
+
+    /// Credentials that are meant for TLS are not sent in plaintext.
+    private func words(for endpoint: MemberLocator.Endpoint) -> WordClient {
+        endpoint.isEncrypted == isEncrypted ? words : .anonymous
+    }
+
+    /// The ACL of `/` without its ids, for an administrator whose session may not read it.
+    func rootACL(at endpoint: MemberLocator.Endpoint) async -> [ACL]? {
+        guard hasLogin || isEncrypted else { return nil }
+        return try? await words(for: endpoint).reply(to: .rootACL, at: endpoint.host)?.rootACL?.map
+        {
+            ACL(Permissions(rawValue: $0.permissions), ByteString($0.scheme), "")
+        }
     }
 
     /// Only Aviary's servers know this word.
     func load(of endpoint: MemberLocator.Endpoint, seconds: Int) async -> LoadSummary.Answer {
-        // Credentials that are meant for TLS are not sent in plaintext.
-        let login = endpoint.isEncrypted == isEncrypted ? client.credentials.first : nil
-        let query = LoadQuery(seconds: seconds, auth: login?.wordArgument)
-        do throws(ConnectionFailure) {
-            let answer = try await fourLetterProbe(endpoint).answer(
-                to: "\(LoadQuery.word) \(jsonLine(query))\n")
+        do throws(WordFailure) {
+            let (answer, note) = try await words(for: endpoint).answer(
+                to: .load, LoadQuery(seconds: seconds), at: endpoint.host)
             if let report = LoadReport(json: answer) { return .report(report) }
             if MemberSample.isRefusal(answer) {
-                return .problem(
-                    "refuses; pass an administrator's --cert or correct --auth, or add load to its 4lw.commands.whitelist"
-                )
+                let reason =
+                    answer.split(separator: "\n").dropFirst().first
+                    ?? "log in as an administrator, or add load to its 4lw.commands.whitelist\(note)"
+                return .problem("refuses; \(reason.prefix(1000))")
             }
             if answer.last == "\n" {
                 return .problem("answers: \(answer.prefix(200).prefix { $0 != "\n" })")
@@ -161,13 +180,8 @@ struct ServerProbe: Sendable {
     private func fourLetterProbe(_ endpoint: MemberLocator.Endpoint) -> FourLetterProbe {
         FourLetterProbe(
             host: endpoint.host.name, port: endpoint.host.port,
-            over: endpoint.isEncrypted ? transport : .tcp)
+            over: endpoint.isEncrypted ? words.transport : .tcp)
     }
-}
-
-extension AuthCredential {
-    /// The login as the words `load` and `feed` take it, as in `digest:super:secret`.
-    var wordArgument: String { "\(scheme):\(String(decoding: credential, as: UTF8.self))" }
 }
 
 extension ZooKeeper {

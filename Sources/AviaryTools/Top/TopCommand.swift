@@ -75,8 +75,9 @@ struct TopCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let poller = await LoadPoller(
-            try ServerProbe(connection, arguments: servers), seconds: seconds)
+        var probe = try ServerProbe(connection, arguments: servers)
+        probe.bypassesWhitelist = true
+        let poller = await LoadPoller(probe, seconds: seconds)
         let answers = await poller.poll()
         let groupings = slow ? [] : by.map { [$0] } ?? TopView.overview
         let view = TopView(groupings: groupings, measure: sort, subtree: path, limit: rows)

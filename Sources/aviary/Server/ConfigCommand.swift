@@ -21,7 +21,12 @@ struct ConfigCommand: ParsableCommand {
     @Flag(help: "Print every key with its meaning, as tables in Markdown.")
     var keys = false
 
+    /// For Scripts/manual and the tests.
+    @Flag(help: .private)
+    var actions = false
+
     func run() throws {
+        if actions { return writeToStandardOutput(Action.manual) }
         guard keys else { throw CleanExit.helpRequest(self) }
         writeToStandardOutput(ZooCfg.manual)
     }

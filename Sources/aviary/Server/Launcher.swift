@@ -22,8 +22,10 @@ enum Launcher {
         let running = RunningServer()
         // Trapped, because by default each of these would terminate the process.
         let signals = await UnixSignalsSequence(trapping: .sigquit, .sighup, .sigusr1, .sigusr2)
-        let listener = Task { await running.answer(signals, reloader, logger) }
+        let listener = Task { await running.answer(signals, logger) }
         defer { listener.cancel() }
+        let reloading = Task { await running.reloadOnRequest(reloader, logger) }
+        defer { reloading.cancel() }
         try await ServerService(
             configuration: configuration, agent: agent, logger: logger, running: running,
             started: started
@@ -34,8 +36,23 @@ enum Launcher {
 /// Gives signal handlers and a pod's agent access to the server once it has started.
 private final class RunningServer: PodServer {
     private let server = Mutex<Server?>(nil)
+    private let reloads = AsyncStream.makeStream(
+        of: (cause: String, done: Server.ReloadCompletion).self)
 
-    func set(_ server: Server?) { self.server.withLock { $0 = server } }
+    func set(_ server: Server?) {
+        self.server.withLock { $0 = server }
+        server?.onReloadRequest { [requests = reloads.continuation] in
+            requests.yield(("aviary reload", $0))
+        }
+    }
+
+    /// Carries out one reload at a time.
+    func reloadOnRequest(_ reloader: Reloader, _ logger: Logger) async {
+        for await (cause, done) in reloads.stream {
+            guard let server = server.withLock({ $0 }) else { continue }
+            done(await reloader.reload(server, cause: cause, logger))
+        }
+    }
 
     func expectMembers(at hosts: [String]) { server.withLock { $0 }?.expectMembers(at: hosts) }
 
@@ -48,10 +65,10 @@ private final class RunningServer: PodServer {
     /// Reloads the configuration on SIGHUP, dumps the server's state on SIGQUIT, and ignores the other
     /// signals. Runbooks send SIGQUIT to inspect a server, because a JVM then prints a thread dump and
     /// keeps running.
-    func answer(_ signals: UnixSignalsSequence, _ reloader: Reloader, _ logger: Logger) async {
+    func answer(_ signals: UnixSignalsSequence, _ logger: Logger) async {
         for await signal in signals {
-            if signal == .sighup, let server = server.withLock({ $0 }) {
-                await reloader.reload(server, logger)
+            if signal == .sighup, server.withLock({ $0 != nil }) {
+                reloads.continuation.yield(("SIGHUP", { _ in }))
                 continue
             }
             guard signal == .sigquit else {

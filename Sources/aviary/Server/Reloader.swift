@@ -2,7 +2,7 @@ import AviaryConfiguration
 import AviaryServer
 import Logging
 
-/// Reads the configuration again, on SIGHUP.
+/// Reads the configuration again, on SIGHUP or for `aviary reload`.
 struct Reloader: Sendable {
     let source: ConfigurationSource
     /// The level of `--log-level`, which applies unless the file sets one.
@@ -13,30 +13,38 @@ struct Reloader: Sendable {
         level.value = Logger.Level(rawValue: configuration.minimumLogLevel) ?? defaultLevel
     }
 
-    func reload(_ server: Server, _ logger: Logger) async {
+    /// - Parameter cause: begins each line in the log.
+    func reload(_ server: Server, cause: String, _ logger: Logger) async -> WordReply {
         // The operator is waiting for the result, whatever the log level is.
         var logger = logger
         logger.logLevel = .notice
         guard source.zooCfg != nil else {
-            return logger.notice(
-                "SIGHUP: nothing to reload, since the server was started without a zoo.cfg")
+            let reason = "nothing to reload, since the server was started without a zoo.cfg"
+            logger.notice("\(cause): \(reason)")
+            return WordReply(error: reason)
         }
         do throws(ConfigurationError) {
             let (configuration, warnings) = try source.read()
             for warning in warnings { logger.log(warning) }
             applyLogLevel(of: configuration)
             let ignored = await server.reload(configuration)
+            let administrators = configuration.administratorCount
             logger.notice(
-                "SIGHUP: reloaded the tenants, the feed's grants and the log level",
-                metadata: ["level": "\(level.value)"])
-            if ignored.isEmpty { return }
-            logger.warning(
-                "SIGHUP: other keys have changed, and are not applied until a restart",
-                metadata: ["keys": "\(ignored.joined(separator: ","))"])
+                "\(cause): reloaded the tenants, the feed's grants and the log level",
+                metadata: ["level": "\(level.value)", "administrators": "\(administrators)"])
+            if !ignored.isEmpty {
+                logger.warning(
+                    "\(cause): other keys have changed, and are not applied until a restart",
+                    metadata: ["keys": "\(ignored.joined(separator: ","))"])
+            }
+            var reply = WordReply()
+            reply.restartKeys = ignored
+            reply.warnings = warnings.filter { !$0.isNote }.map { "\($0.key) \($0.message)" }
+            return reply
         } catch {
-            logger.error(
-                "SIGHUP: the configuration is invalid, so nothing was changed",
-                metadata: ["reason": "\(error.description)"])
+            let result = "the configuration is invalid, so nothing was changed"
+            logger.error("\(cause): \(result)", metadata: ["reason": "\(error.description)"])
+            return WordReply(error: "\(result): \(error.description)")
         }
     }
 }

@@ -28,7 +28,8 @@ struct ServerCommand: AsyncParsableCommand {
             used ends the program with status 2 before anything is touched; to see what a file \
             means without a start, run: aviary config check zoo.cfg
 
-            SIGHUP reloads the tenants, the feed's grants and minimumLogLevel from the file.
+            SIGHUP or aviary reload applies the file's administrators, tenants, grants of the feed \
+            and minimumLogLevel.
             """)
 
     @OptionGroup var source: ConfigurationSource

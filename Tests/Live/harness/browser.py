@@ -13,7 +13,7 @@ HAS_BROWSER = webdriver and shutil.which('chromium') and shutil.which('chromedri
 # The browser finds no other machine, and asks for none.
 OPTIONS = ('--headless=new', '--no-sandbox', '--disable-gpu', '--disable-dev-shm-usage', '--no-first-run',
            '--disable-extensions', '--disable-background-networking', '--disable-component-update', '--disable-sync',
-           '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1')
+           '--host-resolver-rules=MAP rebound.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1')
 WIDTHS = (1280, 800, 390)
 LONGEST_WAIT_SECONDS = 30
 # Of sessions that must not end while a busy machine takes its time.

@@ -156,7 +156,7 @@ class Refusals(FeedCase):
         self.changes(server, "/", login=BOB)
 
     def test_an_incomplete_grant_stops_the_server(self):
-        for lines in (GRANT[:1], (GRANT[0], "feed.bob.path=app"), ("feed.bob.identity=sasl:bob", GRANT[1]),
+        for lines in (GRANT[:1], (GRANT[0], "feed.bob.path=app"), ("feed.bob.identity=bob", GRANT[1]),
                       (*GRANT, "feed.bob.paths=/b")):
             (self.folder / "zoo.cfg").write_text("\n".join(("dataDir=data", "clientPort=2181", *lines)))
             run = self.run_tool("config", "check", "zoo.cfg")
@@ -322,6 +322,7 @@ class Secured(InitCase, FeedCase):
 
         self.ends(0, "certificates", "revoke", folder, "app")
         wait_until(reader.errors, 60, "that the stream ends")
+        self.assertEqual(2, reader.process.wait(60))
         _, stat = client.create("/app/after", include_data=True)
         wait_until(lambda: int(self.value("data", "verify", "backup")["lastZxid"], 16) >= stat.czxid)
         self.assertNotIn("/app/after", reader.output.read_text())

@@ -32,7 +32,7 @@ DIFFERENCES = (
     (r'monitor ((log|data_dir)_writable|disk_(free|size)_bytes|sequence_numbers_used_percent): added', "They are Aviary's own."),
     (r'monitor (memory_\w+|election_\w+_total|leader_(id|losses)|possible_data_loss|keeper_extensions): added',
      "They are Aviary's own."),
-    (r'monitor slow_requests_total: added', "It is Aviary's own, and aviary doctor reads it."),
+    (r'monitor (slow_requests_total|admin_port_claimable): added', "They are Aviary's own, for aviary doctor."),
     (r'monitor (followers|fsync_threshold_exceed_count): added', 'Collectors ask for them; Apache had them once.'),
     (r'monitor \w+_per_namespace: (added|missing)', NOT_THIS_TREE),
     (r'monitor \w*\d+_(ack_latency|learner_handler_qp_\w+): (added|missing)', NOT_THIS_TREE),

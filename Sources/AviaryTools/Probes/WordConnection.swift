@@ -2,18 +2,19 @@ import AviaryClient
 import NIOCore
 import NIOPosix
 
-/// A connection that has sent the word `feed`. It reads from its socket only on request, so a slow consumer
-/// slows the server's stream.
-struct FeedConnection: Sendable {
-    /// A server sends a progress mark every second. One that is silent for this long is given up.
-    private static let silenceLimit = TimeAmount.seconds(5)
-
+/// A connection for one of Aviary's own words. It reads from its socket only on request, so a slow
+/// consumer slows the server's stream.
+struct WordConnection: Sendable {
     private let channel: any Channel
     private let inbox: NIOLoopBound<Inbox>
+    /// A server that is silent for this long is given up.
+    private let silenceLimit: TimeAmount
+    /// Whether the server hung up on a SASL login, so that the word was sent without it.
+    var lacksSASL = false
 
     static func open(
-        _ host: Host, over transport: Transport, request: String
-    ) async throws(ConnectionFailure) -> FeedConnection {
+        _ host: Host, over transport: Transport, silenceLimit: TimeAmount
+    ) async throws(WordFailure) -> WordConnection {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         do {
             let channel = try await transport.connect(host, loop, silenceLimit).get()
@@ -23,26 +24,48 @@ struct FeedConnection: Sendable {
             return try await loop.submit {
                 let inbox = Inbox()
                 try channel.pipeline.syncOperations.addHandler(inbox)
-                channel.writeAndFlush(ByteBuffer(string: request), promise: nil)
-                return FeedConnection(channel: channel, inbox: NIOLoopBound(inbox, eventLoop: loop))
+                return WordConnection(
+                    channel: channel, inbox: NIOLoopBound(inbox, eventLoop: loop),
+                    silenceLimit: silenceLimit)
             }.get()
         } catch {
-            throw ConnectionFailure(error)
+            throw WordFailure(error)
         }
     }
 
+    func send(_ bytes: ByteBuffer) { channel.writeAndFlush(bytes, promise: nil) }
+
     /// Waits for the next bytes.
-    func read() async throws(ConnectionFailure) -> ByteBuffer {
+    func read() async throws(WordFailure) -> ByteBuffer {
         do {
-            return try await channel.eventLoop.flatSubmit { inbox.value.next(on: channel) }.get()
+            return try await channel.eventLoop.flatSubmit {
+                inbox.value.next(on: channel, within: silenceLimit)
+            }.get()
         } catch {
-            throw ConnectionFailure(error)
+            throw WordFailure(error)
         }
+    }
+
+    /// The next bytes; nil if the connection has ended, in order or not.
+    func readUnlessEnded() async throws(WordFailure) -> ByteBuffer? {
+        do {
+            return try await read()
+        } catch {
+            guard case .connection(let failure) = error, failure != .silent else { throw error }
+            return nil
+        }
+    }
+
+    /// The text to add to the server's refusal.
+    var loginNote: String {
+        lacksSASL
+            ? "; this server runs an earlier release, which takes only --auth or a certificate here"
+            : ""
     }
 
     /// Confirms that everything up to a progress mark's time is durable.
     func confirm(timeMilliseconds: Int64) {
-        channel.writeAndFlush(ByteBuffer(integer: timeMilliseconds), promise: nil)
+        send(ByteBuffer(integer: timeMilliseconds))
     }
 
     func close() { channel.close(promise: nil) }
@@ -54,7 +77,9 @@ struct FeedConnection: Sendable {
         private var waiter: EventLoopPromise<ByteBuffer>?
         private var failure: (any Error)?
 
-        func next(on channel: any Channel) -> EventLoopFuture<ByteBuffer> {
+        func next(on channel: any Channel, within silenceLimit: TimeAmount) -> EventLoopFuture<
+            ByteBuffer
+        > {
             let promise = channel.eventLoop.makePromise(of: ByteBuffer.self)
             waiter = promise
             let timeout = channel.eventLoop.assumeIsolated().scheduleTask(in: silenceLimit) {

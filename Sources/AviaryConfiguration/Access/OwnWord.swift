@@ -1,0 +1,48 @@
+/// Aviary's words that take a login. A request is the word, and optionally a space, a JSON object and a
+/// newline. The object has the word's arguments, and the fields of `WordLogin`.
+package enum OwnWord: String, CaseIterable, Sendable {
+    case load, feed, shed
+    case snapshot = "snap"
+    case reload = "rlod"
+    case rootACL = "racl"
+    /// Followed directly by one of `diagnosticWords`, as in `diagmntr`.
+    case diagnosis = "diag"
+
+    /// None of these words changes any state.
+    package static let diagnosticWords = ["mntr", "conf", "cons", "dirs", "hash"]
+}
+
+/// The part of a login that is sent with a word.
+package struct WordLogin: Codable, Sendable {
+    /// As in `digest:super:secret`.
+    package var auth: String?
+    /// Set by a command that left its SASL login out, because the server had hung up as earlier releases
+    /// do. A server that knows the field asks it to try again, instead of refusing it for good.
+    package var saslOmitted: Bool?
+
+    package init(auth: String? = nil) { self.auth = auth }
+}
+
+/// The answer to `shed`, `rlod` and `racl`, as one line of JSON.
+package struct WordReply: Codable, Sendable {
+    /// Why nothing was done.
+    package var error: String?
+    package var connectionsShed: Int?
+    /// The changed keys that a reload cannot apply.
+    package var restartKeys: [String]?
+    package var warnings: [String]?
+    /// The permissions and scheme of each entry, which is all that the doctor needs.
+    package var rootACL: [Entry]?
+
+    package struct Entry: Codable, Sendable {
+        package let permissions: Int32
+        package let scheme: String
+
+        package init(permissions: Int32, scheme: String) {
+            self.permissions = permissions
+            self.scheme = scheme
+        }
+    }
+
+    package init(error: String? = nil) { self.error = error }
+}

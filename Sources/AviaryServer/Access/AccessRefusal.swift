@@ -1,0 +1,53 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryWire
+
+/// Why a caller may not do an action.
+package struct AccessRefusal: Error {
+    package enum Kind: Sendable {
+        /// The caller lacks a login that all clients need, or its login was rejected.
+        case unauthenticated
+        case unauthorized
+        case turnedOff
+        /// The login was not examined, and the caller should try again.
+        case busy
+    }
+
+    package let kind: Kind
+    /// Includes the remedy.
+    package let message: String
+}
+
+extension AccessRefusal {
+    /// - Parameter missing: the required schemes, if the caller has none of them.
+    init(_ row: Action.Row, to caller: Caller, missing: [ByteString]) {
+        let logins = caller.logins.map(\.redactedText).joined(separator: " and ")
+        let seen = "sees \(logins.isEmpty ? "no login" : logins) from \(caller.remote.host)"
+        let schemes = missing.map { "\($0)" }.joined(separator: " or ")
+        if row.callers == .clients {
+            let advice =
+                "Clients of this server have to log in by \(schemes). To see nodes, do so too, or log in as an administrator."
+            self.init(
+                kind: .unauthenticated, message: "\(caller.distrust ?? advice) The server \(seen).")
+            return
+        }
+        let own =
+            caller.logins.last.map { $0.redactedText + ($0.scheme == "digest" ? ":HASH" : "") }
+            ?? "IDENTITY"
+        var text =
+            "\(row.title) needs an administrator\(row.callers == .grantees ? " or a grant" : ""), and the server \(seen). "
+        text +=
+            "Check the login, use that of superDigest or superUser, or set administrators=\(own) in zoo.cfg and send SIGHUP."
+        if row.callers == .monitors, row.words.allSatisfy(FourLetterWordWhitelist.known.contains) {
+            text +=
+                " To let anyone ask this server, add \(row.words.joined()) to its 4lw.commands.whitelist."
+        }
+        if row.callers == .grantees {
+            text += " A grant is feed.NAME.identity=\(own) with feed.NAME.path."
+            if !missing.isEmpty { text += " One to ip or world also needs a login by \(schemes)." }
+            if let distrust = caller.distrust { text += " \(distrust)" }
+        }
+        if logins.isEmpty, let advice = caller.loginAdvice { text += " \(advice)" }
+        self.init(kind: .unauthorized, message: text)
+    }
+}

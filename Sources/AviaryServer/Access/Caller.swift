@@ -1,0 +1,26 @@
+package import AviaryCore
+package import AviaryWire
+import Zab
+
+/// The sender of a word or an HTTP request.
+package struct Caller: Sendable {
+    let remote: RemoteAddress
+    let identities: [Identity]
+    /// Whether the ACL of `/` can make this caller an administrator, which holds only on the admin port.
+    package var honorsRootACL = false
+    /// Why the caller gets nothing that is open to all clients; nil for most callers.
+    package var distrust: String?
+    /// A sentence for the refusal of a caller without a login.
+    package var loginAdvice: String?
+
+    package init(remote: RemoteAddress, identities: [Identity]) {
+        self.remote = remote
+        self.identities = identities
+    }
+
+    var logins: [Identity] { identities.filter(\.isAuthenticated) }
+}
+
+extension RemoteAddress {
+    package var isLoopback: Bool { HostText.isLoopback(canonical: HostText.canonical("\(host)")) }
+}

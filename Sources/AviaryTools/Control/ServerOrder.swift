@@ -1,0 +1,45 @@
+import ArgumentParser
+import AviaryClient
+import AviaryCommandLine
+import AviaryConfiguration
+import AviarySystem
+import AviaryText
+import AviaryWire
+
+/// Sends an administrator's order to each named server, and prints the results.
+struct ServerOrder {
+    let word: OwnWord
+    var query: (any Encodable & Sendable)?
+    /// What to do instead, on a server that does not know the word.
+    let alternative: String
+
+    /// - Parameter describe: the lines for a server that has carried the order out.
+    /// - Throws: an exit code if any server has not.
+    func send(with probe: ServerProbe, describe: (WordReply) -> [String]) async throws {
+        let output = Output()
+        var hasFailed = false
+        let replies = await probe.hosts.concurrentMap { await reply(of: $0, probe.words) }
+        for (host, reply) in zip(probe.hosts, replies) {
+            if let error = reply.error {
+                hasFailed = true
+                writeToStandardError("aviary: \(host): \(Path.shown(Array(error.utf8)))\n")
+                continue
+            }
+            for line in describe(reply) { output.line("\(host): \(Path.shown(Array(line.utf8)))") }
+        }
+        try output.finish()
+        if hasFailed { throw ToolExit.unusable }
+    }
+
+    private func reply(of host: Host, _ words: WordClient) async -> WordReply {
+        do {
+            return try await words.reply(to: word, query, at: host)
+                ?? WordReply(
+                    error:
+                        "closed the connection; check whether it needs TLS. With an earlier release, \(alternative)"
+                )
+        } catch {
+            return WordReply(error: error.description)
+        }
+    }
+}

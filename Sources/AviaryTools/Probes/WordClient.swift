@@ -1,0 +1,133 @@
+import ArgumentParser
+import AviaryClient
+import AviaryCommandLine
+import AviaryConfiguration
+import AviaryLoad
+import FoundationEssentials
+import NIOCore
+
+/// Sends an `OwnWord` with every login that a session would have: certificate, SASL and `--auth`.
+struct WordClient: Sendable {
+    /// Plaintext, without a login.
+    static let anonymous = WordClient()
+
+    private(set) var transport = Transport.tcp
+    private var sasl: SASLInitiator?
+    private var login = WordLogin()
+
+    private struct Arguments: Encodable {
+        let query: (any Encodable)?
+        let login: WordLogin
+
+        func encode(to encoder: any Encoder) throws {
+            try query?.encode(to: encoder)
+            try login.encode(to: encoder)
+        }
+    }
+
+    private init() {}
+
+    /// - Throws: an exit code if a file for TLS cannot be used.
+    init(_ client: ClientConfiguration) throws {
+        login.auth = client.credentials.first.map {
+            "\($0.scheme):\(String(decoding: $0.credential, as: UTF8.self))"
+        }
+        sasl = SASLInitiator(client)
+        do throws(ClientError) {
+            if let tls = client.tls { transport = try .tls(tls) }
+        } catch {
+            throw ToolExit.unusable(error.cause)
+        }
+    }
+
+    /// Logs in, and sends a word. The caller closes the connection.
+    ///
+    /// - Parameter inner: the word that follows `diag`.
+    func open(
+        _ word: OwnWord, inner: String = "", _ query: (any Encodable)? = nil, at host: Host,
+        silenceLimit: TimeAmount
+    ) async throws(WordFailure) -> WordConnection {
+        var login = login
+        var connection = try await WordConnection.open(
+            host, over: transport, silenceLimit: silenceLimit)
+        do {
+            if let sasl { try await Self.logIn(sasl, at: host, on: connection) }
+        } catch {
+            connection.close()
+            guard WordFailure(error) == .connection(.closed) else { throw WordFailure(error) }
+            // Earlier releases hang up on SASL, and may answer without it.
+            connection = try await WordConnection.open(
+                host, over: transport, silenceLimit: silenceLimit)
+            (connection.lacksSASL, login.saslOmitted) = (true, true)
+        }
+        let arguments = jsonLine(Arguments(query: query, login: login))
+        connection.send(ByteBuffer(string: "\(word.rawValue)\(inner) \(arguments)\n"))
+        return connection
+    }
+
+    /// The whole answer, which is empty if the server does not know the word, and the connection's
+    /// `loginNote`.
+    func answer(
+        to word: OwnWord, inner: String = "", _ query: (any Encodable)? = nil, at host: Host,
+        silenceLimit: TimeAmount = FourLetterProbe.limit
+    ) async throws(WordFailure) -> (text: String, loginNote: String) {
+        let connection = try await open(
+            word, inner: inner, query, at: host, silenceLimit: silenceLimit)
+        defer { connection.close() }
+        var answer = ByteBuffer()
+        while answer.readableBytes <= WordExchange.maximumResponseBytes,
+            let bytes = try await connection.readUnlessEnded()
+        {
+            answer.writeImmutableBuffer(bytes)
+        }
+        return (String(buffer: answer), connection.loginNote)
+    }
+
+    /// Nil if the server does not know the word.
+    func reply(to word: OwnWord, _ query: (any Encodable)? = nil, at host: Host)
+        async throws(WordFailure) -> WordReply?
+    {
+        let text = try await answer(to: word, query, at: host, silenceLimit: .seconds(10)).text
+        return try? JSONDecoder().decode(WordReply.self, from: Data(text.utf8))
+    }
+
+    private static func logIn(_ sasl: SASLInitiator, at host: Host, on connection: WordConnection)
+        async throws
+    {
+        var sasl = sasl
+        var token = try await sasl.firstToken(for: host)
+        while true {
+            connection.send(SASLWord.request(token))
+            let (status, answer) = try await saslReply(on: connection)
+            switch status {
+            case .challenge: token = try await sasl.token(after: answer)
+            case .authenticated:
+                if sasl.accepts(proof: answer) { return }
+                throw WordFailure.login("has not proven its identity in the SASL login")
+            case .ignored:
+                if sasl.isOptional { return }
+                throw WordFailure.login(
+                    "ignored the SASL login; check the login, and that the server has SASL")
+            case .refused:
+                sasl.reportRefusal()
+                throw WordFailure.login(
+                    "refused the SASL login; check the user and its password or ticket")
+            case .busy: throw WordFailure.busy
+            }
+        }
+    }
+
+    private static func saslReply(on connection: WordConnection) async throws(WordFailure) -> (
+        SASLWord.Status, [UInt8]
+    ) {
+        var bytes = ByteBuffer()
+        while let more = try await connection.readUnlessEnded() {
+            bytes.writeImmutableBuffer(more)
+            guard let status = bytes.readableBytesView.first.flatMap(SASLWord.Status.init) else {
+                throw .connection(.unreadable)
+            }
+            if let token = SASLWord.takeToken(from: &bytes, headBytes: 1) { return (status, token) }
+        }
+        throw .connection(.closed)
+    }
+}

@@ -1,0 +1,61 @@
+import AviaryCore
+import AviaryWire
+import Testing
+
+@testable import AviaryConfiguration
+
+@Suite(.unit)
+struct AdministratorsTests {
+    private func configuration(_ lines: String...) throws -> ServerConfiguration {
+        try ZooCfg.parse(
+            (["dataDir=/data", "clientPort=2181"] + lines).joined(separator: "\n"), file: "zoo.cfg",
+            readFile: { _ in "" }
+        ).0
+    }
+
+    @Test func `the key lists identities, and may be empty`() throws {
+        let listed = try configuration(#"administrators=sasl:a@B ; x509:CN=a\\;b,O=c;"#).privileges
+            .administrators
+        #expect(
+            listed == [
+                Identity(scheme: "sasl", id: "a@B"), Identity(scheme: "x509", id: #"CN=a\;b,O=c"#),
+            ])
+        #expect(try configuration("administrators=").privileges.administrators == [])
+        #expect(try configuration().privileges.administrators == nil)
+    }
+
+    @Test(arguments: [
+        "world:anyone", "ip:127.0.0.1", "auth:", "super:", "ops", "sasl:", "sasl:*", "sasl:anyone",
+        "sasl:a,b",
+        "sasl:a sasl:b", "sasl:a:cdrwa", "sasl:a # b", "digest:ops:password", "x509:CN=a, O=b",
+    ])
+    func `anything but an exact login is refused`(value: String) {
+        #expect(throws: ConfigurationError.self) {
+            try configuration("administrators=\(value)", "letAnySaslUserDoX=anyone")
+        }
+    }
+
+    @Test
+    func `the admin port is claimable only if it and the root are open, and the key is not set`()
+        throws
+    {
+        let remote = "admin.serverAddress=0.0.0.0"
+        #expect(try configuration(remote).isAdminPortClaimable(rootACL: ACL.openToAll))
+        #expect(
+            try !configuration(remote).isAdminPortClaimable(rootACL: [ACL(.all, "digest", "a:b")]))
+        for line in [
+            "administrators=", "admin.enableServer=false", "admin.serverAddress=::1",
+            "sessionRequireClientSASLAuth=true\nsasl.usersFile=/users",
+        ] {
+            #expect(
+                try !configuration(remote, line).isAdminPortClaimable(rootACL: ACL.openToAll),
+                "\(line)")
+        }
+    }
+
+    @Test func `every word is in exactly one row of the table of actions`() {
+        let served = FourLetterWordWhitelist.known.union(
+            OwnWord.allCases.map(\.rawValue) + ["wait", SASLWord.word])
+        #expect(Action.allCases.flatMap(\.row.words).sorted() == served.sorted())
+    }
+}
