@@ -195,7 +195,7 @@ package final class TLSContext: Sendable {
         return Material(
             contexts: contexts, keys: keys,
             verifier: CertificateVerifier(trust: trust, revocations: revocations),
-            notices: trust.notices + (revocations?.notices ?? []),
+            notices: (store?.notices ?? []) + trust.notices + (revocations?.notices ?? []),
             revocations: revocations,
             loaded: LoadedCertificates(
                 own: keys[.server]?.certificate,

@@ -9,6 +9,8 @@ import NIOSSL
 /// The private keys in a file, in any format that ZooKeeper servers and clients accept.
 struct KeyStore: Sendable {
     let entries: [KeyEntry]
+    /// Notices about the file, for the operator.
+    private(set) var notices: [String] = []
     private let path: String
 
     init(_ file: StoreFile) throws(TLSFileError) {
@@ -19,7 +21,7 @@ struct KeyStore: Sendable {
         case .pem:
             entries = try Self.pem(bytes, secret, path + (file.keyPath.map { " with \($0)" } ?? ""))
         case .java: entries = try Self.java(bytes, secret ?? "", path)
-        case .pkcs12: entries = try Self.pkcs12(bytes, secret ?? "", path)
+        case .pkcs12: (entries, notices) = try Self.pkcs12(bytes, secret ?? "", path)
         case .certificates: entries = []
         case .other(let problem): throw TLSFileError(path, problem(path))
         }
@@ -98,15 +100,16 @@ struct KeyStore: Sendable {
 
     private static func pkcs12(
         _ bytes: [UInt8], _ secret: String, _ path: String
-    ) throws(TLSFileError) -> [KeyEntry] {
+    ) throws(TLSFileError) -> ([KeyEntry], notices: [String]) {
         do throws(PKCS12File.Failure) {
             let file = try PKCS12File(bytes, password: secret)
             let keys = try file.keys()
             let certificates = try file.certificates().map(\.certificate)
             do throws(TLSFileError) {
-                return try keys.map { (key) throws(TLSFileError) in
+                let entries = try keys.map { (key) throws(TLSFileError) in
                     try entry(key, certificates, path)
                 }
+                return (entries, file.notices(path))
             } catch {
                 throw .damaged
             }

@@ -17,6 +17,7 @@ struct PKCS12File {
     }
 
     private let safes: [ASN1Node]
+    private let mac: PKCS12MAC?
     private let password: String
 
     static func begins(_ bytes: [UInt8]) -> Bool {
@@ -34,9 +35,21 @@ struct PKCS12File {
                 throw Failure.damaged
             }
             safes = try BER.parse(content.octets).children
+            mac = parts.dropFirst(2).first.map { PKCS12MAC($0, of: content.octets) }
         } catch {
             throw .damaged
         }
+    }
+
+    /// A warning if the file fails its integrity check. Without a password there is no check, as in Java.
+    ///
+    /// Deviation: Java refuses such a file. Aviary goes on, so that a server that uses one can be upgraded.
+    func notices(_ path: String) -> [String] {
+        guard !password.isEmpty, mac?.matches(password: password) == false else { return [] }
+        return [
+            "\(path) has a wrong MAC: its password is wrong, or the file was changed. Apache would "
+                + "refuse it; check the password, or export the file again"
+        ]
     }
 
     // MARK: Keys

@@ -103,12 +103,13 @@ struct TrustStore: Sendable {
             let marked = found.filter(\.isMarked)
             // Certificates in a private key's chain are not implicitly trusted.
             if !marked.isEmpty || file.hasKeys {
-                return TrustStore(marked.map(\.certificate), path)
+                return TrustStore(marked.map(\.certificate), path, notices: file.notices(path))
             }
             let notice =
                 "\(path) marks no certificate as trusted; all \(found.count) are taken. Apache would "
                 + "refuse: make it with keytool -importcert"
-            return TrustStore(found.map(\.certificate), path, notices: [notice])
+            return TrustStore(
+                found.map(\.certificate), path, notices: [notice] + file.notices(path))
         } catch {
             throw TLSFileError(path, error.problem)
         }

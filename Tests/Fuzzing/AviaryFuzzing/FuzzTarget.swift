@@ -19,6 +19,8 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
     case snapshot
     /// A file with keys, certificates or revocations.
     case keyStore = "key-store"
+    /// A peer's certificates, and the one that is trusted.
+    case chain
     /// Packets on the quorum port, in either direction.
     case quorumPackets = "quorum-packets"
     /// Frames on the election port.
@@ -44,6 +46,7 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
         case .transactionLog: fuzzTransactionLog(bytes)
         case .snapshot: fuzzSnapshot(bytes)
         case .keyStore: fuzzKeyStore(bytes)
+        case .chain: fuzzChain(bytes)
         case .quorumPackets: fuzzQuorumPackets(bytes)
         case .votes: fuzzVotes(bytes)
         case .httpRoutes: FuzzHTTP.run(bytes)
@@ -57,7 +60,7 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
         case .handshake, .frames, .multi, .keeper: 8192
         case .sasl, .saslUsers, .quorumPackets, .votes, .httpRoutes, .json: 4096
         case .transactionLog, .snapshot: 20_000
-        case .keyStore: 8192
+        case .keyStore, .chain: 8192
         }
     }
 
@@ -70,8 +73,7 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
             return start < bytes.count ? start : nil
         case .votes: return bytes.isEmpty ? nil : 0
         case .multi, .keeper, .sasl, .saslUsers, .transactionLog, .snapshot, .keyStore,
-            .quorumPackets,
-            .httpRoutes, .json:
+            .chain, .quorumPackets, .httpRoutes, .json:
             return nil
         }
     }

@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import os
 import pathlib
 import shlex
 import shutil
@@ -53,7 +54,9 @@ class Folder:
         return self.path / name
 
     def openssl(self, line, check=True):
-        done = subprocess.run(["openssl", *shlex.split(line)], cwd=self.path, capture_output=True, text=True)
+        # Loading the system's CAs would take most of the time.
+        done = subprocess.run(["openssl", *shlex.split(line)], cwd=self.path, capture_output=True, text=True,
+                              env=dict(os.environ, SSL_CERT_FILE=os.devnull))
         if check and done.returncode:
             raise AssertionError(f"openssl {line}: {done.stderr}")
         return done.returncode == 0

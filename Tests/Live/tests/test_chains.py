@@ -10,7 +10,7 @@ import subprocess
 import harness
 from harness import admin, certificates, ensembles
 from harness.certificates import CA, DAY, LEAF, curve, rsa
-from harness.marks import needs_apache_39
+from harness.marks import needs_apache_39, needs_openssl
 
 PSS = "-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:"
 NO_IDS = "authorityKeyIdentifier=none\nsubjectKeyIdentifier=none\n"
@@ -182,13 +182,12 @@ class Table:
         return (Row(name, "is revoked", documented="crlFile") for name in names)
 
 
-@needs_apache_39
+@needs_openssl
 class Chains(certificates.CertificateCase):
     def test_each_chain_is_accepted_or_refused_as_expected(self):
         rows = Table(self.folder).rows
         self.assertGreaterEqual(len(rows), 60)
         stores = self.folder.stores(trust="trust.pem")
-        apache = self.secure_server(*stores, template=ensembles.APACHE_39_COMMAND).start(120)
         quorum, https, crl = harness.free_port(), harness.free_port(), self.folder / "all.crl"
         server = self.secure_server(
             *stores, *self.folder.stores(trust="trust.pem", prefix="ssl.quorum."), f"ssl.crlFile={crl}",
@@ -210,7 +209,15 @@ class Chains(certificates.CertificateCase):
                 self.assertEqual(for_clients and for_servers, is_member, "quorum port")
                 # The client has no setting for revocation lists.
                 self.assertEqual(for_servers or row.refusal == "is revoked", self.client_accepts(row.name), "client")
-                self.compare(row, certificates.gets_session(apache.secure_port, context))
+
+    @needs_apache_39
+    def test_apache_agrees_unless_the_difference_is_documented(self):
+        rows = Table(self.folder).rows
+        stores = self.folder.stores(trust="trust.pem")
+        apache = self.secure_server(*stores, template=ensembles.APACHE_39_COMMAND).start(120)
+        for row in rows:
+            with self.subTest(row.name):
+                self.compare(row, certificates.gets_session(apache.secure_port, self.folder.context(row.name)))
 
     def test_a_malformed_extension_is_refused(self):
         """OpenSSL does not load such a certificate, so the Swift client presents it."""
