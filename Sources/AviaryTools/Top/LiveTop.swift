@@ -15,7 +15,8 @@ struct LiveTop {
 
     private static let interval = Duration.seconds(2)
     private static let pollsPerSurvey = 15
-    private static let help = "a all  c client  h host  p path  o operation  l slow  s sort  q quit"
+    private static let help =
+        "a all  c client  h host  i id  t tenant  p path  o op  l slow  s sort  q quit"
     private static let tables: [Character: [LoadRanking.Grouping]] = [
         "a": TopView.overview, "c": [.client], "h": [.host], "i": [.identity], "t": [.tenant],
         "p": [.path], "o": [.operation], "l": [],
@@ -88,9 +89,15 @@ struct LiveTop {
         var fitted = view
         let tableCount = view.groupings.count > 1 ? view.groupings.count + 1 : 1
         fitted.limit = min(view.limit, max(1, (rows - 4) / tableCount - 2))
-        let lines = fitted.lines(of: fitted.summary(of: answers)).prefix(max(1, rows - 1))
-        let body = lines.map { "\u{1b}[2K\(Self.clipped($0, to: columns))\r\n" }
-            .joined()
+        fitted.columns = columns
+        var lines = fitted.lines(of: fitted.summary(of: answers))
+        while lines.count >= rows, fitted.limit > 1 {
+            fitted.limit -= 1
+            lines = fitted.lines(of: fitted.summary(of: answers))
+        }
+        let body = lines.prefix(max(1, rows - 1)).map {
+            "\u{1b}[2K\(Self.clipped($0, to: columns))\r\n"
+        }.joined()
         drawOnTerminal(
             "\u{1b}[H\(body)\u{1b}[J\u{1b}[\(rows);1H\(Self.help.prefix(max(0, columns - 1)))")
     }

@@ -40,9 +40,20 @@ struct LoadPoller: Sendable {
                     .problem("runs Apache ZooKeeper; its word cons lists each client's requests")
                 )
             }
-            return (server.facts.name, await probe.load(of: server.endpoint, seconds: seconds))
+            let answer = await probe.load(of: server.endpoint, seconds: seconds)
+            guard case .problem(let problem) = answer, server.facts.reach != .answers else {
+                return (server.facts.name, answer)
+            }
+            return (server.facts.name, .problem(problem + adviceOnTLS))
         }
         return answers + unreached
+    }
+
+    /// The members of a secured ensemble usually accept plaintext only from their own machines.
+    private var adviceOnTLS: String {
+        let hasTLS = survey.servers.contains { $0.facts.now.setting("secureClientPort") ?? 0 > 0 }
+        return hasTLS && !probe.isEncrypted
+            ? "; the ensemble has TLS, so try --client-dir instead of an address" : ""
     }
 
     private var unreached: Answers {
@@ -66,7 +77,8 @@ struct LoadPoller: Sendable {
             (
                 "server \(id)",
                 .problem(
-                    "was not found: \(survey.failedGuesses[id] ?? "its client address is unknown")")
+                    "was not found: \(survey.failedGuesses[id] ?? "its client address is unknown")"
+                        + adviceOnTLS)
             )
         }
     }

@@ -12,6 +12,8 @@ struct TopView: Sendable {
     var measure: LoadRanking.Measure
     let subtree: String?
     var limit: Int
+    /// The width of the terminal. The rows of a wider table continue on a second line.
+    var columns = Int.max
 
     func summary(of answers: LoadPoller.Answers) -> LoadSummary {
         LoadSummary(answers, by: groupings, measure: measure, subtree: subtree, limit: limit)
@@ -49,6 +51,8 @@ struct TopView: Sendable {
         }
         var table = TextTable(
             figures + [(grouping.rawValue.uppercased(), .left), ("MOSTLY", .left)])
+        var numbers = TextTable(figures)
+        var texts = [grouping.rawValue.uppercased()]
         for row in rows {
             let counts = row.counts
             let totals = [
@@ -61,9 +65,23 @@ struct TopView: Sendable {
             ]
             let rates = totals.map { Self.number(Double($0) / max(1, seconds)) }
             let names = [row.name, mostly.compactMap(\.self).joined(separator: " ")].map(Self.shown)
-            table.add([Self.number(100 * row.share) + "%"] + rates + names)
+            let cells = [Self.number(100 * row.share) + "%"] + rates
+            table.add(cells + names)
+            numbers.add(cells)
+            texts.append(names.filter { !$0.isEmpty }.joined(separator: ", mostly "))
         }
-        return table.lines { $0 }
+        let lines = table.lines { $0 }
+        if lines.allSatisfy({ DisplayWidth.of($0) <= columns }) { return lines }
+        return zip(numbers.lines { $0 }, texts).flatMap { wrapped($1, after: $0) }
+    }
+
+    private func wrapped(_ text: String, after numbers: String) -> [String] {
+        var first = numbers + " "
+        var words = text.split(separator: " ", omittingEmptySubsequences: false)[...]
+        while let word = words.first, DisplayWidth.of("\(first) \(word)") <= columns {
+            first += " \(words.removeFirst())"
+        }
+        return words.isEmpty ? [first] : [first, "       " + words.joined(separator: " ")]
     }
 
     private func table(_ slow: [SlowEntry]) -> [String] {

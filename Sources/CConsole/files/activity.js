@@ -105,7 +105,7 @@ function period() {
 const rate = (points) => (points.length ? `${points.at(-1).value.toLocaleString('en')}/s` : '–');
 
 export function activity(page, parameters, go) {
-    const title = h('h1');
+    const title = h('h2', {id: 'writes', class: 'part'});
     const lead = h('p', {class: 'lead'});
     const traffic = h('div');
     const places = h('div');
@@ -117,8 +117,8 @@ export function activity(page, parameters, go) {
         value: parameters.get('match') ?? '', spellcheck: 'false',
         oninput: () => go(input.value ? {page: 'activity', match: input.value} : {page: 'activity'}, true)});
     const button = h('button', {class: 'quiet', 'aria-pressed': 'false', onclick: hold}, 'Pause');
-    page.append(h('div', {class: 'column'}, title, lead, h('div', {class: 'tabs'}, input, button), traffic, places,
-        h('div', {class: 'halves'}, stream, hottest), load.element));
+    page.append(h('div', {class: 'column'}, load.element, title, lead, h('div', {class: 'tabs'}, input, button), traffic,
+        places, h('div', {class: 'halves'}, stream, hottest)));
 
     function hold() {
         isHeld = !isHeld;

@@ -31,8 +31,8 @@ const clientName = (client) => [client.host, client.identity, client.session].fi
 function grid(name, titles, isNumber, rows) {
     /** @type {(tag: string, cells: unknown[]) => Element} */
     const line = (tag, cells) => h('tr', {}, cells.map((cell, index) => h(tag, {class: isNumber(index) && 'number'}, cell)));
-    return h('div', {class: 'scroll'}, h('table', {'aria-label': name}, h('thead', {}, line('th', titles)),
-        h('tbody', {}, rows.map((cells) => line('td', cells)))));
+    return h('div', {}, h('h2', {}, name), h('div', {class: 'scroll'}, h('table', {'aria-label': name},
+        h('thead', {}, line('th', titles)), h('tbody', {}, rows.map((cells) => line('td', cells))))));
 }
 
 /**
@@ -93,7 +93,7 @@ export function loadSection() {
     }
 
     return {
-        element: h('section', {id: 'load'}, h('h2', {}, 'Load on all members'), h('div', {class: 'tabs'}, period, order), tables),
+        element: h('section', {id: 'load'}, h('h1', {}, 'Load on all members'), h('div', {class: 'tabs'}, period, order), tables),
         refresh() { if (!isAsking && Date.now() - askedAt >= refreshMilliseconds) draw(); },
     };
 }

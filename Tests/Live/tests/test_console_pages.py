@@ -47,7 +47,7 @@ class ConsolePages(browser.Browser):
         client.call(DELETE, rawclient.version_record('/app'))
         for verb in ('created', 'written', 'deleted'):
             self.wait_for(verb, '.verb')
-        self.wait_for('5 writes ', 'h1')
+        self.wait_for('5 writes ', '#writes')
         self.assertNotIn('/closed', self.texts('main a'))
         self.click('main button')
         client.create('/later')
@@ -55,7 +55,7 @@ class ConsolePages(browser.Browser):
         self.click('main button')
         self.wait_for('/later', 'main a')
         self.open('activity', match='late')
-        self.wait_for('1 write ', 'h1')
+        self.wait_for('1 write ', '#writes')
         self.assertEqual({'/', '/later'}, set(self.texts('main a')))
 
     def test_storage_shows_syncs_and_files(self):

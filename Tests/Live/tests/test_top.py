@@ -129,6 +129,15 @@ class OneServer(TopCase):
         self.assertIn("Not logged in as an administrator", self.ends(0, "top", server.hosts))
         self.assertNotIn("\x1b", self.ends(0, "top", server.hosts, "--for", "1m"))
 
+    def test_a_row_that_is_wider_than_the_terminal_keeps_its_identity_and_operation(self):
+        server = self.standalone().start()
+        client = server.client()
+        client.authenticate("digest", "billing-service-of-orders:x")
+        list(bulk.errors(client, [operations.exists("/jobs/ready")] * 500))
+        terminal = typist.Typist(self, server.hosts, command=(binary(), "top", "--for", "1m", *SUPER))
+        terminal.expect("digest:billing-service-of-orders, mostly exists /jobs/ready")
+        terminal.expect("t tenant.*q quit")
+
     def test_a_stalled_fsync_is_blamed_on_the_disk_in_one_log_line(self):
         server = self.standalone()
         disk = self.slow_disk(server)
