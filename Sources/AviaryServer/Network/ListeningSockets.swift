@@ -55,7 +55,7 @@ package struct ListeningSockets: Sendable {
             let ipv4 = try? SocketAddress(ipAddress: "0.0.0.0", port: port)
         else { return bootstrap.bind(to: address) }
         // Use a dual-stack socket as Java does, and fall back to IPv4 if there is no IPv6.
-        return bootstrap.bind(to: both).assumeIsolated().flatMapError { error in
+        return bootstrap.bind(to: both).hop(to: loop).assumeIsolated().flatMapError { error in
             guard Failure.Reason(error) == .absentAddress else {
                 return loop.makeFailedFuture(error)
             }
