@@ -30,6 +30,7 @@ struct ConnectionBuffers: Sendable {
 
     var hasPieces: Bool { !pieces.isEmpty }
     var pieceCount: Int { pieces.count }
+    var firstPieceBytes: Int? { pieces.first?.bytes.readableBytes }
     var blocksRequests: Bool { piecesBeforeNextTurn > 0 }
 
     /// Makes further requests wait for the pieces queued so far, but not for later events.

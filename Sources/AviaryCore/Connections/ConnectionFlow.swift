@@ -90,6 +90,8 @@ struct ConnectionFlow: Sendable {
     var overdue: Deque<Waiting> = []
     /// The work spent on reads that were answered during a commit. The next turn is charged for it.
     var unchargedWork = 0
+    /// See `Outbox.firedEvents`.
+    var firedEvents = 0
 
     var outbox = ByteBuffer()
     var buffers = ConnectionBuffers()
@@ -101,6 +103,12 @@ struct ConnectionFlow: Sendable {
     var discardsBacklog = false
 
     var isHeld: Bool { heldUntil != nil }
+
+    /// The size of the output that is next to go out. In a hold, that is only output from before it.
+    var nextOutputBytes: Int {
+        if isBlocked || buffers.isDiscarded || isHeld && !buffers.blocksRequests { return 0 }
+        return buffers.firstPieceBytes ?? outbox.readableBytes
+    }
 
     /// Whether the socket is unwritable, according to the driver's last report.
     var isBlocked: Bool { buffers.usage.unsent > 0 }

@@ -7,23 +7,32 @@ import Zab
 extension ConnectionTable {
     /// See `ServerCore.takeOutbox`.
     @inline(__always)
-    mutating func takeOutbox(of slot: UInt32, _ context: inout StepContext) -> Outbox {
+    mutating func takeOutbox(of slot: UInt32, limit: Int, _ context: inout StepContext) -> Outbox {
         guard self[slot].flow.pause == nil, self[slot].flow.buffers.usage.total == 0,
-            !self[slot].flow.buffers.hasPieces,
+            !self[slot].flow.buffers.hasPieces, self[slot].flow.outbox.readableBytes <= limit,
             self[slot].flow.overdue.isEmpty, self[slot].phase != .closing, !self[slot].flow.isHeld
-        else { return takeBusyOutbox(of: slot, &context) }
+        else { return takeBusyOutbox(of: slot, limit: limit, &context) }
         (self[slot].flow.isListed, self[slot].flow.isReading) = (false, true)
         self[slot].load.bytesOut &+= self[slot].flow.outbox.readableBytes
-        return Outbox(bytes: exchange(&self[slot].flow.outbox, with: ByteBuffer()), next: .read)
+        return Outbox(
+            bytes: exchange(&self[slot].flow.outbox, with: ByteBuffer()), next: .read,
+            firedEvents: exchange(&self[slot].flow.firedEvents, with: 0))
     }
 
-    private mutating func takeBusyOutbox(of slot: UInt32, _ context: inout StepContext) -> Outbox {
-        var outbox = Outbox(next: next(on: slot, &context))
+    private mutating func takeBusyOutbox(of slot: UInt32, limit: Int, _ context: inout StepContext)
+        -> Outbox
+    {
+        let (next, byteCount) = (next(on: slot, &context), self[slot].flow.nextOutputBytes)
+        // A client that has lost its session or its server is cut off without waiting for a turn.
+        let isWithheld = byteCount > limit && !self[slot].flow.discardsBacklog
+        var outbox = Outbox(next: isWithheld && next != .takeMore ? .wait : next)
+        outbox.withheldBytes = isWithheld ? byteCount : 0
+        outbox.firedEvents = exchange(&self[slot].flow.firedEvents, with: 0)
         outbox.discardsBacklog = self[slot].flow.discardsBacklog
         outbox.inputBytes = self[slot].flow.input.byteCount
         outbox.wantsInput = wantsInput(slot)
         self[slot].flow.isReading = outbox.wantsInput
-        if self[slot].flow.isBlocked, outbox.next != .close { return outbox }
+        if isWithheld || self[slot].flow.isBlocked && next != .close { return outbox }
         self[slot].flow.isListed = false
         if self[slot].flow.isHeld {
             // Only the output from before the hold goes out.
@@ -32,7 +41,7 @@ extension ConnectionTable {
                 byteCount: 0, &buffers, at: context.now)
         } else if self[slot].flow.buffers.hasPieces {
             outbox.bytes = slots[Int(slot)].flow.buffers.take(
-                byteCount: context.settings.outboxPieceBytes, &buffers, at: context.now)
+                byteCount: min(limit, context.settings.outboxPieceBytes), &buffers, at: context.now)
             context.turnWork += outbox.bytes.readableBytes / StepContext.bytesPerWork
         } else if !self[slot].flow.buffers.isDiscarded {
             swap(&outbox.bytes, &self[slot].flow.outbox)
@@ -79,6 +88,11 @@ extension ConnectionTable {
     mutating func listAgain(_ slot: UInt32, _ context: inout StepContext) {
         self[slot].flow.isListed = false
         list(slot, &context)
+    }
+
+    /// Notes the watch events that a write has fired, if its client is connected to this server.
+    mutating func count(firedEvents: Int, by id: ConnectionID?) {
+        if let id, contains(id) { self[id.slot].flow.firedEvents += firedEvents }
     }
 
     /// Closes a connection after its outbox has been sent.

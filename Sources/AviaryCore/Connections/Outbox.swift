@@ -20,4 +20,8 @@ package struct Outbox: Sendable {
     package var wantsInput = true
     /// The size of the requests that are waiting for a turn.
     package var inputBytes = 0
+    /// The size of output that exceeded the driver's limit. The driver must come back for it.
+    package var withheldBytes = 0
+    /// The watch events that this connection's writes have fired since its last outbox.
+    package var firedEvents = 0
 }

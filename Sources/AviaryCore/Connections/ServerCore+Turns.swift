@@ -55,11 +55,12 @@ extension ServerCore {
     }
 
     /// The bytes to send to a client now, and what the driver does with the connection next. While
-    /// the socket is unwritable there are no bytes, and the connection stays listed.
-    package mutating func takeOutbox(of id: ConnectionID, at now: Now) -> Outbox {
+    /// the socket is unwritable, or they exceed `limit`, there are none, and it stays listed.
+    package mutating func takeOutbox(of id: ConnectionID, limit: Int = .max, at now: Now) -> Outbox
+    {
         context.now = now
         return connections.contains(id)
-            ? connections.takeOutbox(of: id.slot, &context) : Outbox(next: .close)
+            ? connections.takeOutbox(of: id.slot, limit: limit, &context) : Outbox(next: .close)
     }
 
     /// Whether the driver has yet to take a connection's outbox.

@@ -4,9 +4,11 @@ import NIOCore
 /// Sends the events of a committed transaction to the connections that watch them.
 extension Database {
     mutating func notifyOfEvents(
-        of header: TxnHeader, isObserved: Bool, _ connections: inout ConnectionTable,
+        of header: TxnHeader, by writer: ConnectionID?, isObserved: Bool,
+        _ connections: inout ConnectionTable,
         _ context: inout StepContext
     ) {
+        let sentBefore = context.statistics.packetsSent
         var fired = WatchEvents()
         swap(&fired, &events)
         var batch = ByteBuffer()
@@ -23,6 +25,7 @@ extension Database {
         }
         deliver(&batch, &connections, &context)
         batchSlots.removeAllForReuse()
+        connections.count(firedEvents: context.statistics.packetsSent - sentBefore, by: writer)
         if isObserved { observedChanges?.noteReported(fired.list.count) }
         fired.removeAll()
         swap(&fired, &events)

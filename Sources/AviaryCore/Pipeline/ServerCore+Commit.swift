@@ -54,12 +54,13 @@ extension ServerCore {
                 at: now)
         }
         if !database.checkDigest(digest, at: header.zxid, &context) { drive(.digestMismatch) }
-        if database.events.areWanted {
-            database.notifyOfEvents(of: header, isObserved: isObserved, &connections, &context)
-        }
         if forwarded.count > 0, let write = forwarded.claim(header) {
             caller = InFlight.Caller(asked, write)
             record.requestedCodes = write.requestedCodes
+        }
+        if database.events.areWanted {
+            database.notifyOfEvents(
+                of: header, by: caller.connection, isObserved: isObserved, &connections, &context)
         }
         answer(caller, header, result, of: record)
     }
