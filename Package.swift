@@ -178,7 +178,7 @@ let package = Package(
             dependencies: [
                 "AviaryConfiguration", "AviarySystem", "AviaryText", "AviaryTLS", "AviaryStorage",
                 "AviaryCore", "Zab", "AviaryDigests", "AviaryKerberos", "AviarySockets",
-                "AviaryLoad", "AviaryWire", nioCore, nioPosix, heap, logging,
+                "AviaryLoad", "AviaryWire", "CFairLock", nioCore, nioPosix, deque, heap, logging,
             ],
             swiftSettings: strict),
         .target(
@@ -266,6 +266,8 @@ let package = Package(
         .target(name: "CConsole", exclude: ["files"]),
         // Functions of glibc that Swift does not see, and the date of the build.
         .target(name: "CGlibc"),
+        // The mutex around a server's core.
+        .target(name: "CFairLock"),
         // Signals, fork and exec for `aviary lock`.
         .target(name: "CJob"),
         // The handler of fatal signals, and a stack for it on every thread.

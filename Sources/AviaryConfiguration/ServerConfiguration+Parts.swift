@@ -7,11 +7,21 @@ package import Zab
 
 /// The components' settings, including values derived from several keys.
 extension ServerConfiguration {
-    /// File descriptors reserved for the log, snapshots, event loops and admin connections.
+    /// File descriptors reserved for what a server opens later: ports, the log, snapshots, members'
+    /// links and admin connections.
     private static let reservedDescriptors = 64
+    /// Requests run under one lock, so further loops would mostly wait for it.
+    private static let maximumDefaultLoops = 4
 
-    /// - Parameter fileLimit: the process's file descriptor limit, part of which is reserved.
-    package func coreSettings(fileLimit: Int) -> ServerSettings {
+    /// By default, one of the usable `processors` is left for the log thread.
+    package func clientLoopCount(processors: Int) -> Int {
+        clientEventLoops > 0
+            ? clientEventLoops : max(1, min(processors - 1, Self.maximumDefaultLoops))
+    }
+
+    /// - Parameter freeDescriptors: how many more files the process may open, part of which are
+    ///   reserved.
+    package func coreSettings(freeDescriptors: Int) -> ServerSettings {
         var settings = core
         // A standalone server has no local sessions. Source: ZooKeeperServer.createSessionTracker,
         // which only LearnerZooKeeperServer and LeaderZooKeeperServer override, 3.9.5.
@@ -21,8 +31,8 @@ extension ServerConfiguration {
             settings.readOnlyMode = false
         }
         settings.maximumTransactionBytes = 2 * core.maximumFrameLength
-        let reserve = max(1, fileLimit - Self.reservedDescriptors)
-        settings.maxCnxns = core.maxCnxns > 0 ? min(core.maxCnxns, reserve) : reserve
+        let available = max(1, freeDescriptors - Self.reservedDescriptors)
+        settings.maxCnxns = core.maxCnxns > 0 ? min(core.maxCnxns, available) : available
         settings.requiredSchemes = security.requiredSchemes
         settings.allowsSeveralAddresses = links.sendsAllAddresses
         settings.minimumVoters = standaloneEnabled ? 2 : 1
@@ -38,7 +48,6 @@ extension ServerConfiguration {
         settings.bootstrap = bootstrapPolicy
         settings.mayReconfigure = core.reconfigEnabled
         settings.tickTime = core.tickTimeMilliseconds
-        settings.holdsConnections = holdsConnections
         settings.readsLog = snapshotSizeFactor >= 0
         settings.usesObserverMasters = links.observerMasterPort > 0
         return settings

@@ -48,6 +48,8 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var clientSocket: String?
     /// Values below 1 select the default of 8192.
     package var clientPortListenBacklog = -1
+    /// The number of event loops that serve clients; 0 derives it from the usable processors.
+    package var clientEventLoops = 0
     package var fourLetterWords = FourLetterWordWhitelist.unset
 
     // MARK: The ensemble
@@ -81,7 +83,6 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var core = ServerSettings()
     package var quorum = QuorumSettings(
         server: ServerID(1), ensemble: EnsembleConfiguration(voters: [ServerID(1)]))
-    package var holdsConnections = true
     package var links = PeerLinkSettings()
     package var security = SecurityConfiguration()
     package var encryption = EncryptionConfiguration()

@@ -7,13 +7,11 @@ import AviaryText
 import AviaryWire
 package import Logging
 import NIOCore
-import NIOPosix
 
 /// A running server, which has recovered its data and opened its ports.
 package struct Server: Sendable {
     private let clients: ClientPorts
     private let socket: ClientSocket?
-    private let group: MultiThreadedEventLoopGroup
     let driver: ServerDriver
     let words: FourLetterWords
     private let admin: (any AdminService)?
@@ -34,6 +32,7 @@ package struct Server: Sendable {
         failed: @escaping @Sendable (LaunchError) -> Void
     ) async throws(LaunchError) -> Server {
         OwnProcess.raiseFileLimit()
+        let loopCount = configuration.clientLoopCount(processors: Processors.usable)
         Memory.tune(loops: loopCount)
         var configuration = configuration
         var authentication = try authentication(configuration) { logger.warning("\($0)") }
@@ -50,8 +49,10 @@ package struct Server: Sendable {
             authentication = try Self.authentication(configuration) { logger.warning("\($0)") }
             tls = try ClientPortTLS(configuration, logger)
         }
+        let loops = ServerLoops(clientCount: loopCount)
         let core = ServerCore(
-            settings: configuration.coreSettings(fileLimit: OwnProcess.fileLimit), tree: data.tree,
+            settings: configuration.coreSettings(freeDescriptors: OwnProcess.freeDescriptors),
+            tree: data.tree,
             authentication: authentication,
             topology: configuration.topology(recovered: data.recovered),
             storedSupporters: data.supporters, randomSeed: .random(in: 1...UInt64.max),
@@ -60,28 +61,24 @@ package struct Server: Sendable {
             locks: data.locks, log: data.log, snapshots: data.snapshots, member: data.member,
             configuration, statistics: data.statistics, logger: logger
         ) { failed(LaunchError(message: $0.message, exitCode: 1)) }
-        let group = MultiThreadedEventLoopGroup(numberOfThreads: loopCount)
         let driver = ServerDriver(
-            core: core, loops: Array(group.makeIterator()).map { $0 as any EventLoop }, disk: disk,
+            core: core, loops: loops, disk: disk,
             logger: logger, reports: configuration.clientReports, auditLog: auditLog,
             ownsProcess: ownsProcess, failed: failed)
         driver.refreshMemoryLimit()
         let words = FourLetterWords(
             whitelist: configuration.answeredWords,
             Monitor(driver, ConfigurationText(configuration, [tls?.context, memberTLS?.context])))
-        let loop = group.next()
-        let clients = ClientPorts(configuration, tls, on: group, driver, words, logger)
+        let loop = driver.mainLoop
+        let clients = ClientPorts(configuration, tls, driver, words, logger)
         do throws(LaunchError) {
             try await driver.join(configuration, memberTLS, memberSASL, disk, clients)
         } catch {
-            await end(driver, disk, group, logger)
+            await end(driver, disk, logger)
             throw error
         }
-        driver.loops[0].execute { driver.links.value?.answerStatusRequests(with: words) }
-        driver.enter { core, effects, now in
-            core.step(.started, at: now, into: &effects)
-            if replayed > 0 { core.orderSnapshot(into: &effects) }
-        }
+        loop.execute { driver.links.value?.answerStatusRequests(with: words) }
+        driver.start(ordersSnapshot: replayed > 0)
         lookAfter(driver, disk, words.monitor.loadRecorder, on: loop)
         reloadCertificates(tls, memberTLS, configuration, driver, on: loop, logger)
         do throws(LaunchError) {
@@ -90,11 +87,11 @@ package struct Server: Sendable {
             let admin = try await adminService?.start(words.monitor, clients: tls?.context, logger)
             auditLog?.write(server: "serverStart", result: "success")
             return Server(
-                clients: clients, socket: socket, group: group, driver: driver, words: words,
+                clients: clients, socket: socket, driver: driver, words: words,
                 admin: admin, memberSASL: memberSASL, auditLog: auditLog, disk: disk,
                 logger: logger)
         } catch {
-            await end(driver, disk, group, logger)
+            await end(driver, disk, logger)
             throw error
         }
     }
@@ -206,28 +203,23 @@ package struct Server: Sendable {
         } catch {
             logger.debug("closing the socket failed", metadata: ["error": "\(error)"])
         }
-        await Self.end(driver, disk, group, logger)
+        await Self.end(driver, disk, logger)
         await auditLog?.close()
     }
 
     private static func end(
-        _ driver: ServerDriver, _ disk: DiskThreads, _ group: MultiThreadedEventLoopGroup,
-        _ logger: Logger
+        _ driver: ServerDriver, _ disk: DiskThreads, _ logger: Logger
     ) async {
         driver.stop()
         await driver.part()
         do {
             // The disk threads report to the event loops, so they must stop first.
             try await disk.stop(committed: driver.enter { core, _, _ in core.commitPoint })
-            try await group.shutdownGracefully()
+            try await driver.shutDownLoops()
         } catch {
             logger.debug("stopping threads failed", metadata: ["error": "\(error)"])
         }
     }
-
-    /// The number of event loops. One CPU core is left for the log thread, because with one loop
-    /// per CPU core the threads contend for the server's lock.
-    private static var loopCount: Int { max(1, System.coreCount - 1) }
 }
 
 extension ServerConfiguration {

@@ -2,21 +2,20 @@ import AviaryCore
 import AviaryWire
 import Logging
 import NIOCore
-import Synchronization
 import Zab
 
 /// The parts that only ensemble members use: disk completions for the quorum peer, and the peer
-/// links on loop 0.
+/// links on the main loop.
 extension ServerDriver {
     /// Reports a completed disk operation to the quorum peer, in request order.
     func done(_ event: QuorumPeer.Event) {
-        loops[0].execute {
+        reportDiskCompletion {
             self.enter { core, effects, now in core.step(.quorum(event), at: now, into: &effects) }
         }
     }
 
     func snapshotInstalled() {
-        loops[0].execute {
+        reportDiskCompletion {
             self.enter { core, effects, now in core.snapshotInstalled(at: now, into: &effects) }
             self.refreshMemoryLimit()
             self.reportOversizedTree()
@@ -24,7 +23,7 @@ extension ServerDriver {
     }
 
     func reloaded(_ tree: TreeBox, for event: QuorumPeer.Event) {
-        loops[0].execute {
+        reportDiskCompletion {
             self.enter { core, effects, now in
                 if let tree = tree.take() {
                     core.reloaded(tree, for: event, at: now, into: &effects)
@@ -35,7 +34,7 @@ extension ServerDriver {
 
     // MARK: Other servers
 
-    /// Call on loop 0, before the first event.
+    /// Call on the main loop, before the first event.
     func use(_ links: PeerLinks) { self.links.value = links }
 
     /// Passes events from the links to the core under one lock acquisition.
@@ -52,18 +51,9 @@ extension ServerDriver {
         }
     }
 
-    func carryOutPeerOrders() {
-        var orders: [StepEffects.Peer] = []
-        state.withLock { state in
-            swap(&orders, &state.effects.peers)
-            state.arePeersDue = false
-        }
-        links.value?.carryOut(orders)
-    }
-
     /// Logs which voters a server without a leader is waiting for. Call every second.
     func reportMissingVoters() {
-        loops[0].execute {
+        mainLoop.execute {
             let (ensemble, waiting, now, waited) = self.enter { core, _, now in
                 let time = now.monotonicMilliseconds
                 return (

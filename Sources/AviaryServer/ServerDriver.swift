@@ -19,22 +19,25 @@ final class ServerDriver: Sendable {
     struct State: ~Copyable {
         var core: ServerCore
         var effects = StepEffects()
-        /// Whether loop 0 is already scheduled to collect the disk effects (`isDiskDue`) or the
-        /// peer effects (`arePeersDue`). The effects accumulate in `effects` until then.
-        var isDiskDue = false
-        var arePeersDue = false
+        /// For each loop, whether it is scheduled to pass on the disk and peer effects. They
+        /// accumulate in `effects` until then.
+        var isForwardingDue: [Bool]
+        /// The number of those effects that a loop has been scheduled for.
+        var filedCount = 0
         /// For each loop, the connections whose outboxes that loop must drain.
         var listed: [[ConnectionID]]
         /// The loop of each connection, by slot.
         var loops: [UInt8] = []
         var timer = CoreTimer()
         var isStopped = false
+        /// Once the loops are shutting down, they must not be given tasks.
+        var areLoopsClosed = false
         /// The durations of process pauses of a second or more.
         var pauses = Distribution()
     }
 
-    /// The log thread's queue. It has its own lock, so the thread never waits for the core. Only
-    /// loop 0 enqueues, which preserves the order.
+    /// The log thread's queue. It has its own lock, so the thread never waits for the core. Effects
+    /// are enqueued under the core's lock too, which preserves their order.
     private struct DiskQueue: Sendable {
         /// Kept in their original batches, since concatenating them would copy each effect.
         var orders: [[StepEffects.Disk]] = []
@@ -47,18 +50,21 @@ final class ServerDriver: Sendable {
         var isStopped = false
     }
 
-    let state: Mutex<State>
-    private let diskQueue = Mutex(DiskQueue())
-    let loops: [any EventLoop]
+    let state: FairLock<State>
+    private let diskQueue = FairLock(DiskQueue())
+    let loops: ServerLoops
+    let mainLoop: any EventLoop
+    let outputBacklog = OutputBacklog()
+    private let isMember: Bool
     private let clients: [NIOLoopBoundBox<LoopClients>]
     private let disk: DiskThreads
     let learnerQueues = LearnerQueues()
-    private let ports = Mutex(PortStatistics())
-    /// The links to the other servers, on loop 0; nil in a standalone server.
+    private let ports = FairLock(PortStatistics())
+    /// The links to the other servers, on the main loop; nil in a standalone server.
     let links: NIOLoopBoundBox<PeerLinks?>
     let logger: Logger
-    /// This mutex is taken only when there is something to log.
-    private let clientReports: Mutex<ClientReports>
+    /// This lock is taken only when there is something to log.
+    private let clientReports: FairLock<ClientReports>
     let auditLog: AuditLog?
     /// See `Monitor.observeChanges`.
     let treeObserver = Mutex<(any TreeObserver)?>(nil)
@@ -73,31 +79,50 @@ final class ServerDriver: Sendable {
     private let failed: @Sendable (LaunchError) -> Void
 
     init(
-        core: consuming sending ServerCore, loops: [any EventLoop], disk: DiskThreads,
+        core: consuming sending ServerCore, loops: ServerLoops, disk: DiskThreads,
         logger: Logger, reports: ClientReports = ClientReports(),
         auditLog: AuditLog? = nil, ownsProcess: Bool = false,
         failed: @escaping @Sendable (LaunchError) -> Void
     ) {
-        clientReports = Mutex(reports)
+        clientReports = FairLock(reports)
         self.auditLog = auditLog
         self.ownsProcess = ownsProcess
-        precondition(loops.count <= Int(UInt8.max), "a loop's number is kept in a byte")
         self.loops = loops
+        mainLoop = loops.all[loops.mainIndex]
+        isMember = core.isMember
         self.disk = disk
         self.logger = logger
         self.failed = failed
-        links = NIOLoopBoundBox.makeEmptyBox(valueType: PeerLinks.self, eventLoop: loops[0])
-        clients = loops.map { loop in
-            NIOLoopBoundBox.makeBoxSendingValue(LoopClients(), eventLoop: loop)
+        links = NIOLoopBoundBox.makeEmptyBox(valueType: PeerLinks.self, eventLoop: mainLoop)
+        clients = loops.all.map { loop in
+            NIOLoopBoundBox.makeBoxSendingValue(
+                LoopClients(TurnScheduler(on: loop, clientLoopCount: loops.clientCount)),
+                eventLoop: loop)
         }
-        state = Mutex(
-            State(core: core, listed: [[ConnectionID]](repeating: [], count: loops.count)))
+        let count = loops.all.count
+        state = FairLock(
+            State(
+                core: core, isForwardingDue: Array(repeating: false, count: count),
+                listed: Array(repeating: [], count: count)))
+    }
+
+    func start(ordersSnapshot: Bool) {
+        enter { core, effects, now in
+            core.step(.started, at: now, into: &effects)
+            if ordersSnapshot { core.orderSnapshot(into: &effects) }
+        }
     }
 
     /// Stops timers and the log thread's work; the files on disk are left unchanged.
     func stop() {
         state.withLock { $0.isStopped = true }
         diskQueue.withLock { $0.isStopped = true }
+    }
+
+    func shutDownLoops() async throws {
+        // This follows the log's last completions, so their replies are still sent.
+        try await mainLoop.submit { self.state.withLock { $0.areLoopsClosed = true } }.get()
+        try await loops.shutDown()
     }
 
     // MARK: Entering
@@ -118,8 +143,12 @@ final class ServerDriver: Sendable {
 
     /// Passes the bytes of a socket read to the core.
     ///
+    /// - Parameter outputLimit: see `ServerCore.takeOutbox`.
     /// - Returns: the outbox to send immediately, and the work spent on the input.
-    func receive(_ input: inout ByteBuffer, on id: ConnectionID, takesTurn: Bool = true) -> (
+    func receive(
+        _ input: inout ByteBuffer, on id: ConnectionID, takesTurn: Bool = true,
+        outputLimit: Int = .max
+    ) -> (
         outbox: Outbox, work: Int
     ) {
         var wakeUps = WakeUps()
@@ -127,7 +156,7 @@ final class ServerDriver: Sendable {
             let now = Clock.now
             state.core.receive(
                 &input, on: id, takesTurn: takesTurn, at: now, into: &state.effects)
-            let outbox = state.core.takeOutbox(of: id, at: now)
+            let outbox = state.core.takeOutbox(of: id, limit: outputLimit, at: now)
             file(&state, &wakeUps)
             return (outbox: outbox, work: state.core.turnWork)
         }
@@ -136,10 +165,10 @@ final class ServerDriver: Sendable {
     }
 
     /// See `ServerCore.report`.
-    func report(_ report: BacklogReport, of id: ConnectionID) -> Outbox {
+    func report(_ report: BacklogReport, of id: ConnectionID, outputLimit: Int) -> Outbox {
         enter { core, effects, now in
             core.report(report, of: id, at: now, into: &effects)
-            return core.takeOutbox(of: id, at: now)
+            return core.takeOutbox(of: id, limit: outputLimit, at: now)
         }
     }
 
@@ -153,7 +182,7 @@ final class ServerDriver: Sendable {
     func connect(
         _ client: ClientConnectionHandler, from remote: RemoteAddress, on loop: any EventLoop
     ) -> ConnectionID? {
-        guard let number = loops.firstIndex(where: { $0 === loop }),
+        guard let number = loops.all.firstIndex(where: { $0 === loop }),
             let id = connect(from: remote, onLoop: number)
         else { return nil }
         clients[number].value.add(client, at: id)
@@ -161,7 +190,9 @@ final class ServerDriver: Sendable {
         return id
     }
 
-    /// Registers an in-process client, which receives its replies on loop 0.
+    var inProcessLoop: any EventLoop { loops.all[0] }
+
+    /// Registers an in-process client. Call on `inProcessLoop`.
     func connect(
         _ client: InProcessClient, from remote: RemoteAddress, as identities: [Identity]
     ) -> ConnectionID? {
@@ -202,7 +233,7 @@ final class ServerDriver: Sendable {
 
     /// - Parameter byClient: true if the client closed the connection, false if the server did.
     func disconnect(_ id: ConnectionID, byClient: Bool, on loop: any EventLoop) {
-        if let number = loops.firstIndex(where: { $0 === loop }) {
+        if let number = loops.all.firstIndex(where: { $0 === loop }) {
             clients[number].value.remove(id)
         }
         let former = enter { core, effects, _ in
@@ -264,11 +295,20 @@ final class ServerDriver: Sendable {
 
     var unsyncedBytes: Int { diskQueue.withLock { $0.byteCounts.queued + $0.byteCounts.taken } }
 
-    /// Called when the log thread has synced everything up to this zxid. The event is passed to the
-    /// core on an event loop, which must wake up to send the replies anyway. Entering the core from
-    /// the log thread would only add contention for the lock.
+    /// Runs `body`, which passes a result of the log thread to the core, on the thread that saves a
+    /// wake-up. The main loop must wake anyway if it has links or clients to write to. Otherwise it
+    /// would only relay the result.
+    func reportDiskCompletion(_ body: @escaping @Sendable () -> Void) {
+        if isMember || loops.clientCount == 1 {
+            mainLoop.execute(body)
+        } else {
+            body()
+        }
+    }
+
+    /// Called when the log thread has synced everything up to this zxid.
     func persisted(_ zxid: Zxid) {
-        loops[0].execute {
+        reportDiskCompletion {
             self.enter { core, effects, now in
                 core.step(.persisted(zxid), at: now, into: &effects)
             }
@@ -309,7 +349,7 @@ final class ServerDriver: Sendable {
 
     /// Resets all client connections.
     func resetConnections() async {
-        for (loop, clients) in zip(loops, clients) {
+        for (loop, clients) in zip(loops.all, clients) {
             do {
                 try await loop.submit { clients.value.resetAll() }.get()
             } catch {
@@ -322,22 +362,21 @@ final class ServerDriver: Sendable {
 
     /// The work to do after the lock is released.
     private struct WakeUps {
+        /// The loops that have outboxes to empty.
         var loops: [Int] = []
-        var showsDisk = false
-        var showsPeers = false
+        var forwardingLoop: Int?
         var timer: Int64?
         var notices: [StepEffects.Notice] = []
     }
 
     /// Puts the effects into their queues. Call with the lock held.
     private func file(_ state: inout State, _ wakeUps: inout WakeUps) {
-        if !state.effects.disk.isEmpty, !state.isDiskDue {
-            state.isDiskDue = true
-            wakeUps.showsDisk = true
-        }
-        if !state.effects.peers.isEmpty, !state.arePeersDue {
-            state.arePeersDue = true
-            wakeUps.showsPeers = true
+        if !state.effects.notices.isEmpty { swap(&wakeUps.notices, &state.effects.notices) }
+        if state.areLoopsClosed { return }
+        let count = state.effects.disk.count + state.effects.peers.count
+        if exchange(&state.filedCount, with: count) != count {
+            let loop = loops.currentIndex ?? loops.mainIndex
+            if !exchange(&state.isForwardingDue[loop], with: true) { wakeUps.forwardingLoop = loop }
         }
         for id in state.effects.clients where state.core.isListed(id) {
             let loop = Int(state.loops[Int(id.slot)])
@@ -345,7 +384,6 @@ final class ServerDriver: Sendable {
             state.listed[loop].append(id)
         }
         state.effects.clients.removeAllForReuse()
-        if !state.effects.notices.isEmpty { swap(&wakeUps.notices, &state.effects.notices) }
         if !state.isStopped {
             wakeUps.timer = state.timer.schedule(
                 for: state.core, at: Clock.now.monotonicMilliseconds)
@@ -353,10 +391,15 @@ final class ServerDriver: Sendable {
     }
 
     private func carryOut(_ wakeUps: WakeUps) {
-        if wakeUps.showsPeers { loops[0].execute { self.carryOutPeerOrders() } }
-        if wakeUps.showsDisk { loops[0].execute { self.showDiskOrders() } }
+        if let loop = wakeUps.forwardingLoop {
+            loops.all[loop].execute { self.forwardOrders(onLoop: loop) }
+        }
         for loop in wakeUps.loops {
-            loops[loop].execute { self.emptyOutboxes(ofLoop: loop) }
+            loops.all[loop].execute {
+                let scheduler = self.clients[loop].value.scheduler
+                guard scheduler.isSliceDue else { return self.emptyOutboxes(ofLoop: loop) }
+                scheduler.beforeNextSlice { [weak self] in self?.emptyOutboxes(ofLoop: loop) }
+            }
         }
         if let due = wakeUps.timer { scheduleTimer(due) }
         for notice in wakeUps.notices { announce(notice) }
@@ -428,47 +471,60 @@ final class ServerDriver: Sendable {
         }
     }
 
-    /// Passes the accumulated disk effects to the log thread, and wakes it if it is idle.
+    /// Passes the accumulated effects to the links and the log thread. A client loop leaves both to
+    /// the main loop if there is anything for the links.
     ///
     /// This runs after the loop has read every ready socket, so the write requests from all those
-    /// sockets share one fsync.
-    private func showDiskOrders() {
-        var orders: [StepEffects.Disk] = []
+    /// sockets share one wake-up and one fsync.
+    private func forwardOrders(onLoop loop: Int) {
+        var (wakeUps, peers, wakesLog) = (WakeUps(), [StepEffects.Peer](), false)
         state.withLock { state in
-            swap(&orders, &state.effects.disk)
-            state.isDiskDue = false
-        }
-        let now = Clock.now.monotonicMilliseconds
-        var byteCount = 0
-        // Only an ensemble member needs the byte count, to throttle reads from its leader.
-        if links.value != nil {
-            for case .append(let proposal) in orders { byteCount += proposal.bytes.readableBytes }
-        }
-        let wasIdle = diskQueue.withLock { queue in
-            queue.byteCounts.queued += byteCount
-            if queue.orders.isEmpty { queue.since = now }
-            queue.orders.append(orders)
-            let wasIdle = !queue.isThreadBusy
-            queue.isThreadBusy = true
-            return wasIdle
-        }
-        if wasIdle { disk.wake(self) }
-    }
-
-    /// Sends the listed outboxes, all taken under one lock acquisition. Call on the loop.
-    private func emptyOutboxes(ofLoop loop: Int) {
-        var wakeUps = WakeUps()
-        let outboxes = state.withLock { state in
-            let now = Clock.now
-            // A connection that begins to wait for memory needs the timer.
-            defer { file(&state, &wakeUps) }
-            return exchange(&state.listed[loop], with: []).compactMap { id in
-                state.core.isListed(id) ? (id, state.core.takeOutbox(of: id, at: now)) : nil
+            state.isForwardingDue[loop] = false
+            let main = loops.mainIndex
+            if loop == main || state.effects.peers.isEmpty {
+                swap(&peers, &state.effects.peers)
+                wakesLog = enqueue(exchange(&state.effects.disk, with: []))
+                state.filedCount = 0
+            } else if !exchange(&state.isForwardingDue[main], with: true) {
+                wakeUps.forwardingLoop = main
             }
         }
         carryOut(wakeUps)
+        if !peers.isEmpty { links.value?.carryOut(peers) }
+        if wakesLog { disk.wake(self) }
+    }
+
+    /// - Returns: whether the log thread is idle, and must be woken.
+    private func enqueue(_ orders: [StepEffects.Disk]) -> Bool {
+        if orders.isEmpty { return false }
+        var byteCount = 0
+        // Only an ensemble member needs the byte count, to throttle reads from its leader.
+        if isMember {
+            for case .append(let proposal) in orders { byteCount += proposal.bytes.readableBytes }
+        }
+        return diskQueue.withLock { queue in
+            queue.byteCounts.queued += byteCount
+            if queue.orders.isEmpty { queue.since = Clock.now.monotonicMilliseconds }
+            queue.orders.append(orders)
+            return !exchange(&queue.isThreadBusy, with: true)
+        }
+    }
+
+    /// Takes the listed outboxes under one lock acquisition, and sends what fits into a time slice.
+    /// The other connections queue for a turn. Call on the loop.
+    private func emptyOutboxes(ofLoop loop: Int) {
+        var wakeUps = WakeUps()
         let clients = clients[loop].value
-        for (id, outbox) in outboxes { clients.send(outbox, to: id) }
+        let deliveries = state.withLock { state in
+            let now = Clock.now
+            // A connection that begins to wait for memory needs the timer.
+            defer { file(&state, &wakeUps) }
+            return clients.collect(exchange(&state.listed[loop], with: [])) { id, limit in
+                state.core.isListed(id) ? state.core.takeOutbox(of: id, limit: limit, at: now) : nil
+            }
+        }
+        carryOut(wakeUps)
+        clients.deliver(deliveries)
     }
 
     // MARK: The timer
@@ -476,25 +532,36 @@ final class ServerDriver: Sendable {
     private func scheduleTimer(_ due: Int64) {
         // The core runs its sweeps in slices on this timer. Clients get at least 1 ms between two.
         let delay = max(1, due - Clock.now.monotonicMilliseconds)
-        loops[0].scheduleTask(in: .milliseconds(delay)) {
-            self.loops[0].yield { self.timerFired(due) }
+        mainLoop.scheduleTask(in: .milliseconds(delay)) {
+            self.mainLoop.yield { self.timerFired(due) }
         }
     }
 
     /// Source: JvmPauseMonitor, ZooKeeper 3.9.5.
     private static let pauseMilliseconds: Int64 = 1000
 
+    /// The clock is read under the lock, because a long wait for the lock has left the links unread,
+    /// just as a pause of the process does.
     private func timerFired(_ due: Int64) {
-        let now = Clock.now.monotonicMilliseconds
-        switch state.withLock({ $0.isStopped ? .ignore : $0.timer.fired(due, at: now) }) {
-        case .ignore: break
-        case .awaitGrace(let end):
-            if now - due >= Self.pauseMilliseconds { state.withLock { $0.pauses.add(now - due) } }
+        var wakeUps = WakeUps()
+        let action = state.withLock { state -> CoreTimer.Action in
+            let now = Clock.now
+            let time = now.monotonicMilliseconds
+            let action = state.isStopped ? .ignore : state.timer.fired(due, at: time)
+            switch action {
+            case .ignore: return action
+            case .awaitGrace:
+                if time - due >= Self.pauseMilliseconds { state.pauses.add(time - due) }
+                state.core.step(.quorum(.resumed), at: now, into: &state.effects)
+            case .fire: state.core.step(.deadlinePassed, at: now, into: &state.effects)
+            }
+            file(&state, &wakeUps)
+            return action
+        }
+        if case .awaitGrace(let end) = action {
             logger.warning("the server was paused; delaying session expiry")
             scheduleTimer(end)
-            enter { core, effects, now in core.step(.quorum(.resumed), at: now, into: &effects) }
-        case .fire:
-            enter { core, effects, now in core.step(.deadlinePassed, at: now, into: &effects) }
         }
+        carryOut(wakeUps)
     }
 }

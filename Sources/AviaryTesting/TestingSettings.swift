@@ -10,7 +10,10 @@ enum TestingSettings {
         "initLimit": "100", "syncLimit": "50", "maxClientCnxns": "0", "preAllocSize": "64",
         "extendedTypesEnabled": "true", "4lw.commands.whitelist": "*",
         "znode.container.checkIntervalMs": "500", "admin.enableServer": "false",
+        // The members share a process with the tests, which may keep all processors busy.
         "leaderTimeout": "2000",
+        // Several, as on a production machine, and the same number wherever the tests run.
+        "clientEventLoops": "2",
     ]
 
     /// - Parameters:

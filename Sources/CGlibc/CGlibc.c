@@ -4,8 +4,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <malloc.h>
+#include <sched.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 size_t aviary_malloc_used(void) {
     struct mallinfo2 info = mallinfo2();
@@ -44,6 +46,13 @@ int aviary_look(int directory, const char *name, int flags, struct aviary_file *
     file->is_directory = S_ISDIR(info.st_mode);
     file->allocated = (long long)info.st_blocks * 512;
     return 0;
+}
+
+int aviary_allowed_processors(void) {
+    // Room for 8,192, the most that Linux supports.
+    cpu_set_t mask[8192 / CPU_SETSIZE];
+    if (sched_getaffinity(0, sizeof mask, mask) != 0) return (int)sysconf(_SC_NPROCESSORS_ONLN);
+    return CPU_COUNT_S(sizeof mask, mask);
 }
 
 const char *aviary_build_date(void) { return __DATE__; }

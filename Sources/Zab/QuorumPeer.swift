@@ -72,8 +72,10 @@ package struct QuorumPeer: ~Copyable, Sendable {
 
     /// A standalone server.
     package init(alone server: ServerID, lastZxid: Zxid) {
-        let settings = QuorumSettings(
+        var settings = QuorumSettings(
             server: server, ensemble: EnsembleConfiguration(voters: [server]))
+        // There are no elections, so session moves need not be logged.
+        settings.holdsConnections = false
         self.settings = settings
         isAlone = true
         durable = DurableState(Recovered(lastZxid: lastZxid), settings)

@@ -37,7 +37,7 @@ package struct QuorumSettings: Hashable, Sendable {
     /// The byte limit on those proposals. Whichever of the two limits is reached first applies.
     package var historyByteLimit = 32 << 20
     /// `holdConnections`: whether clients stay connected through a change of leader.
-    package var holdsConnections = false
+    package var holdsConnections = true
     /// `observerLagLimit`, in milliseconds; see `lagLimit`.
     package var observerLagLimit: Int64 = 300_000
     /// How much a learner reads from its leader while it replaces its log.
@@ -58,7 +58,7 @@ package struct QuorumSettings: Hashable, Sendable {
     /// Observers sync from any follower (`observerMasterPort`) instead of the leader.
     package var usesObserverMasters = false
     /// Whether the driver can read proposals back from the log. See `SyncPlan.readLog`.
-    package var readsLog = false
+    package var readsLog = true
     /// The wall clock minus the monotonic clock at startup. If nil, epochs are never derived from
     /// the clock.
     package var wallClockOffset: Int64?

@@ -65,6 +65,7 @@ struct Aviary: AsyncParsableCommand {
     /// value does.
     static func main() async {
         unsafe aviary_report_crashes(AviaryVersion.withCommit)
+        SharedThreads.limit()
         do {
             var command = try parseAsRoot()
             if var command = command as? any AsyncParsableCommand {

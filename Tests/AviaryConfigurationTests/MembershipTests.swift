@@ -50,7 +50,7 @@ struct `Standalone or a member` {
             "readonlymode.enabled=true",
         ]
         let configuration = try parseMember(memberLimits + members + keys).configuration
-        let settings = configuration.coreSettings(fileLimit: 1024)
+        let settings = configuration.coreSettings(freeDescriptors: 1024)
         #expect(settings.localSessions == expected)
         #expect(settings.localSessionsUpgrading == expected)
         #expect(settings.readOnlyMode == expected)

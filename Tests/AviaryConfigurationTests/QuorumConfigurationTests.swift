@@ -185,9 +185,7 @@ struct `What a member is told` {
         expected.maximumNotificationInterval = 11
         expected.leaderConnectDelay = 14
         expected.historyLimit = 600
-        expected.readsLog = true
         expected.forceSnapshotSync = true
-        expected.holdsConnections = true
         #expect(configuration.quorumSettings() == expected)
     }
 

@@ -11,7 +11,7 @@ extension CoreHarness {
 
     static func member(
         _ id: Int64, lastZxid: Zxid = .zero, endOfEpoch: UInt32 = .max,
-        holdsConnections: Bool = false,
+        holdsConnections: Bool? = nil,
         _ change: (inout ServerSettings) -> Void = { _ in }
     ) -> CoreHarness {
         var quorum = QuorumSettings(
@@ -19,7 +19,7 @@ extension CoreHarness {
             ensemble: EnsembleConfiguration(
                 voters: (1...3).map { ServerID($0) }, observers: id > 3 ? [ServerID(id)] : []))
         quorum.tickTime = 2000
-        quorum.holdsConnections = holdsConnections
+        if let holdsConnections { quorum.holdsConnections = holdsConnections }
         quorum.endOfEpoch = endOfEpoch
         return CoreHarness(
             {

@@ -32,9 +32,11 @@ final class CoreHarness {
         tree: consuming DataTree = DataTree(hashSeed: 42, extendedTypes: true)
     ) {
         var settings = ServerSettings()
+        // The timing of ZooKeeper's sample zoo.cfg.
         settings.tickTimeMilliseconds = 2000
         settings.minimumSessionTimeoutMilliseconds = 4000
         settings.maximumSessionTimeoutMilliseconds = 40000
+        // Tests create TTL nodes, and many connections from one address.
         settings.extendedTypes = true
         settings.maxClientCnxns = 0
         change(&settings)

@@ -100,7 +100,7 @@ struct HeldConnectionTests {
 /// Server 1, which follows server 3 in epoch 1.
 private final class Follower {
     static let session = SessionID(5)
-    let harness = CoreHarness.member(1, holdsConnections: true)
+    let harness = CoreHarness.member(1)
     private var link = LinkID(0)
     private var last = Zxid.zero
 

@@ -14,7 +14,9 @@ struct FrameSplitterTests {
         var parts: [[UInt8]] = []
         for outbox in outboxes {
             var bytes = ByteBuffer(bytes: outbox)
+            let expectedCount = parts.count + splitter.partCount(in: bytes)
             while let part = splitter.next(from: &bytes) { parts.append(Array(buffer: part)) }
+            #expect(parts.count == expectedCount)
         }
         #expect(
             parts == [

@@ -10,7 +10,8 @@ struct MemoryLimitTests {
     private static let version2 = "30 25 0:26 / /sys/fs/cgroup rw shared:4 - cgroup2 cgroup2 rw"
 
     @Test func `a systemd unit's limit files include those of its parent cgroups`() {
-        let limit = MemoryLimit(groups: "0::/system.slice/aviary.service\n", mounts: Self.version2)
+        let limit = MemoryLimit(
+            ControlGroups(groups: "0::/system.slice/aviary.service\n", mounts: Self.version2))
         #expect(
             limit.files
                 == [
@@ -26,14 +27,16 @@ struct MemoryLimitTests {
             41 36 0:36 /docker/b2 /mnt/other ro - cgroup cgroup rw,memory
             """
         let limit = MemoryLimit(
-            groups: "4:memory:/docker/a1\n1:cpu,cpuacct:/docker/a1\n0::/\n", mounts: mounts)
+            ControlGroups(
+                groups: "4:memory:/docker/a1\n1:cpu,cpuacct:/docker/a1\n0::/\n", mounts: mounts))
         #expect(
             limit.files == ["limit_in_bytes", "stat"].map { "/sys/fs/cgroup/memory/memory.\($0)" })
     }
 
     @Test func `only the innermost cgroup's statistics are read`() {
         let limit = MemoryLimit(
-            groups: "4:memory:/pod/a1", mounts: "40 36 0:36 / /m ro - cgroup cgroup rw,memory")
+            ControlGroups(
+                groups: "4:memory:/pod/a1", mounts: "40 36 0:36 / /m ro - cgroup cgroup rw,memory"))
         #expect(limit.files.filter { $0.hasSuffix("stat") } == ["/m/pod/a1/memory.stat"])
     }
 
@@ -44,12 +47,15 @@ struct MemoryLimitTests {
         try "cache 1\nhierarchical_memory_limit 4096\n".write(
             toFile: mount + "/memory.stat", atomically: false, encoding: .utf8)
         let mounts = "40 36 0:36 /pod/a1 \(mount) ro - cgroup cgroup rw,memory"
-        #expect(MemoryLimit(groups: "4:memory:/pod/a1", mounts: mounts).bytes == 4096)
+        #expect(
+            MemoryLimit(ControlGroups(groups: "4:memory:/pod/a1", mounts: mounts)).bytes == 4096)
     }
 
     @Test(arguments: ["", "0::/../outside\n", "no line of a cgroup"])
     func `without a visible cgroup the machine's memory is the limit`(groups: String) {
-        #expect(MemoryLimit(groups: groups, mounts: Self.version2).bytes == Memory.machineBytes)
+        #expect(
+            MemoryLimit(ControlGroups(groups: groups, mounts: Self.version2)).bytes
+                == Memory.machineBytes)
     }
 
     @Test func `memory use is reported once per threshold, and again after it has fallen`() {

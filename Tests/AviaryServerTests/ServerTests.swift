@@ -24,6 +24,22 @@ struct ServerTests {
         }
     }
 
+    @Test(arguments: [1, 4])
+    func `clients on every loop see each other's writes`(loops: Int) async throws {
+        let directory = try TemporaryDirectory()
+        var configuration = testConfiguration(directory.path)
+        configuration.clientEventLoops = loops
+        try await withServer(configuration) { server in
+            #expect(server.monitor.loops.count == (loops == 1 ? 1 : loops + 1))
+            let sockets = try (0..<8).map { _ in try RawSocket(port: server.port) }
+            for socket in sockets { _ = socket.shake() }
+            for (index, writer) in sockets.enumerated() {
+                #expect(writer.create("/n\(index)", [UInt8(index)]) == 0)
+                for reader in sockets { #expect(reader.get("/n\(index)") == [UInt8(index)]) }
+            }
+        }
+    }
+
     @Test func `a data directory in use by another server is refused`() async throws {
         let directory = try TemporaryDirectory()
         try await withServer(in: directory.path) { _ in

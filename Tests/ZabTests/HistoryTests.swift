@@ -195,7 +195,7 @@ struct HistoryTests {
         own.lineage.enter(5, nonce: 55, after: zxid(4, 3))
         var behind = LogSummary.complete(upTo: zxid(4, 1))
         behind.lineage = lineage(4, 44)
-        var bench = PeerBench(3, with: own) { $0.readsLog = true }
+        var bench = PeerBench(3, with: own)
         bench.win(as: 3, with: [1: behind])
         bench.introduce(1, behind)
         bench.step(.epochsSaved)

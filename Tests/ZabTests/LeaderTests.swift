@@ -437,7 +437,7 @@ struct LeaderTests {
 
     /// Proposals are 8 bytes each, so a batch has two of them, and the history in memory three.
     private func leadingInBatches() -> PeerBench {
-        leading { ($0.batchByteLimit, $0.historyByteLimit, $0.readsLog) = (16, 24, true) }
+        leading { ($0.batchByteLimit, $0.historyByteLimit) = (16, 24) }
     }
 
     private func commit(_ counters: ClosedRange<Int64>, on bench: inout PeerBench) {
@@ -513,7 +513,6 @@ struct LeaderTests {
     @Test func `a learner behind the in-memory history gets a diff from the log`() {
         var bench = leading {
             $0.historyLimit = 0
-            $0.readsLog = true
         }
         let next = proposal(zxid(2, 1))
         bench.step(.propose(next))

@@ -21,6 +21,7 @@ struct PeerBench: ~Copyable {
             server: ServerID(id),
             ensemble: EnsembleConfiguration(
                 voters: (1...3).map { ServerID($0) }, observers: isObserver ? [ServerID(id)] : []))
+        // Time is simulated, and short ticks keep the numbers in the tests readable.
         settings.tickTime = 100
         change(&settings)
         peer = QuorumPeer(settings, recovered ?? QuorumPeer.Recovered(lastZxid: .zero))

@@ -20,6 +20,10 @@ extension ConfigurationKey {
             "The listen backlog; -1: 8192.",
             example: "128")
         ConfigurationKey(
+            "clientEventLoops", .number(\.clientEventLoops, in: 0...64, of: "threads"),
+            "The threads that serve clients, at most 64; 0: one fewer than the usable processors, from 1 to 4.",
+            example: "8", note: "Aviary's own key.")
+        ConfigurationKey(
             "4lw.commands.whitelist", .whitelist,
             "The four letter words that are answered, comma-separated; `*`: all.",
             default: "`srvr`",

@@ -32,7 +32,7 @@ extension ConfigurationKey {
             "How long a leader and its quorum may be out of touch before there is an election; capped at `syncLimit`.",
             note: "Aviary's own key.")
         ConfigurationKey(
-            "holdConnections", .boolean(\.holdsConnections),
+            "holdConnections", .boolean(\.quorum.holdsConnections),
             "Whether clients stay connected through a change of leader. If false, they are disconnected at once, as in Apache.",
             note: "Aviary's own key.")
         ConfigurationKey(

@@ -22,7 +22,7 @@ final class AuditLog: Sendable {
     }
 
     private let thread = NIOThreadPool(numberOfThreads: 1)
-    private let state = Mutex(State())
+    private let state = FairLock(State())
     private let file: Mutex<RotatedFile?>
     private let hasFile: Bool
     private let logger: Logger

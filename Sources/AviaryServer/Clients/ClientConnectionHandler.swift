@@ -67,6 +67,11 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     var scheduler: TurnScheduler?
     private var account = TurnScheduler.newAccount
     private var isQueued = false
+    /// Whether the core has withheld output, which the queued turn must take.
+    private var hasWithheldOutput = false
+    /// The watch events fired by this client's writes since it last waited for `OutputBacklog`.
+    private var firedEvents = 0
+    private var awaitsBacklog = false
 
     init(driver: ServerDriver, words: FourLetterWords, buffers: ReadBuffers, isPlain: Bool) {
         self.driver = driver
@@ -133,28 +138,85 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             guard takeWord() == false else { return }
             (state, bytes) = (.open, exchange(&opening, with: ByteBuffer()))
         }
-        let mayRun = !isQueued && scheduler?.admits(byteCount: bytes.readableBytes, account) == true
-        pass(&bytes, takesTurn: mayRun && (output == .sent || context.channel.isWritable))
+        if scheduler?.admits(byteCount: bytes.readableBytes, account) == true, !isQueued,
+            firedEvents < OutputBacklog.eventsPerWait, output == .sent || context.channel.isWritable
+        {
+            takeTurn(with: &bytes)
+        } else if let id {
+            takeOutOfTurn {
+                driver.receive(&bytes, on: id, takesTurn: false, outputLimit: $0).outbox
+            }
+            .map(take)
+        }
     }
 
-    private func pass(_ bytes: inout ByteBuffer, takesTurn: Bool) {
+    private func takeTurn(with bytes: inout ByteBuffer) {
         guard let id else { return }
-        let (outbox, work) = driver.receive(&bytes, on: id, takesTurn: takesTurn)
-        if takesTurn { scheduler?.charge(work, to: &account) }
+        let (outbox, work) = driver.receive(&bytes, on: id)
+        scheduler?.charge(work + encryptionWork(of: outbox), to: &account)
         take(outbox)
     }
 
     private func takeTurn() {
         var nothing = ByteBuffer()
-        pass(&nothing, takesTurn: true)
+        takeTurn(with: &nothing)
     }
 
     func takeQueuedTurn() {
         isQueued = false
+        let hasOutput = exchange(&hasWithheldOutput, with: false)
+        if hasOutput { driver.outputBacklog.leave() }
         // A blocked connection is queued again once the client has read its replies.
-        guard !isClosing, !isBlocked else { return }
-        takeTurn()
-        flush()
+        if next == .takeMore, !isClosing, !isBlocked, !waitsForWatchers() {
+            takeTurn()
+            flush()
+        } else if hasOutput, let id {
+            let outbox = driver.enter { core, _, now in core.takeOutbox(of: id, at: now) }
+            // The cost of output says nothing about the next request.
+            let expectedWork = account.expectedWork
+            let work = TurnScheduler.copyingWork(outbox.bytes.readableBytes)
+            scheduler?.charge(work + encryptionWork(of: outbox), to: &account)
+            account.expectedWork = expectedWork
+            send(outbox)
+        }
+    }
+
+    private func encryptionWork(of outbox: Outbox) -> Int {
+        guard let records else { return 0 }
+        return TurnScheduler.encryptionWork(
+            outbox.bytes.readableBytes, records: records.partCount(in: outbox.bytes))
+    }
+
+    /// Whether the client's requests have to wait for the events that it has fired; see `OutputBacklog`.
+    private func waitsForWatchers() -> Bool {
+        guard firedEvents >= OutputBacklog.eventsPerWait, !awaitsBacklog,
+            let loop = context?.eventLoop
+        else { return awaitsBacklog }
+        let handler = NIOLoopBound(self, eventLoop: loop)
+        awaitsBacklog = driver.outputBacklog.awaitRound { [weak driver] in
+            driver?.execute(on: loop) { handler.value.resumeAfterWatchers() }
+        }
+        if !awaitsBacklog { firedEvents = 0 }
+        return awaitsBacklog
+    }
+
+    private func resumeAfterWatchers() {
+        (awaitsBacklog, firedEvents) = (false, 0)
+        requestTurn(inputBytes: 0, outputBytes: 0)
+    }
+
+    /// Queues the connection if it has requests that may run, or withheld output.
+    private func requestTurn(inputBytes: Int, outputBytes: Int) {
+        if outputBytes > 0, !exchange(&hasWithheldOutput, with: true) {
+            driver.outputBacklog.enter()
+        }
+        guard !isQueued, outputBytes > 0 || next == .takeMore && !awaitsBacklog else { return }
+        isQueued = true
+        if outputBytes > 0 {
+            scheduler?.enqueue(self, account, outputBytes: outputBytes, isEncrypted: records != nil)
+        } else {
+            scheduler?.enqueue(self, account, inputBytes: inputBytes)
+        }
     }
 
     /// Processes any remaining input before the close. Clients send closeSession and hang up
@@ -204,6 +266,16 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         }
     }
 
+    /// Gets an outbox from `source` within the scheduler's limit, and charges the time slice for it.
+    @inline(__always)
+    func takeOutOfTurn(from source: (_ limit: Int) -> Outbox?) -> Outbox? {
+        let isEncrypted = records != nil
+        guard let scheduler, let outbox = source(scheduler.outputLimit(isEncrypted: isEncrypted))
+        else { return nil }
+        scheduler.charge(outputBytes: outbox.bytes.readableBytes, isEncrypted: isEncrypted)
+        return outbox
+    }
+
     /// Sends an outbox that any thread may have filled. Call on the event loop.
     func send(_ outbox: Outbox) {
         take(outbox)
@@ -212,9 +284,9 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
 
     private func take(_ outbox: Outbox) {
         (next, wantsInput) = (outbox.next, outbox.wantsInput)
-        if next == .takeMore, !isQueued, let context {
-            isQueued = true
-            scheduler?.enqueue(self, account, byteCount: outbox.inputBytes, on: context.eventLoop)
+        if outbox.firedEvents > 0 { firedEvents += outbox.firedEvents }
+        if next != .read {
+            requestTurn(inputBytes: outbox.inputBytes, outputBytes: outbox.withheldBytes)
         }
         guard next == .close else { return write(outbox.bytes) }
         if outbox.discardsBacklog, hasBacklog(with: outbox.bytes) { return reset() }
@@ -277,7 +349,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         }
         let report = progress.measure(channel)
         isBlocked = report.unsentBytes > 0
-        take(driver.report(report, of: id))
+        takeOutOfTurn { driver.report(report, of: id, outputLimit: $0) }.map(take)
         flush()
     }
 

@@ -17,7 +17,6 @@ struct ClientListener: Sendable {
     let driver: ServerDriver
     let words: FourLetterWords
     let encryption: Encryption
-    private let group: MultiThreadedEventLoopGroup
     private let backlog: CInt
     private let buffers: [(loop: any EventLoop, buffers: ReadBuffers)]
 
@@ -25,22 +24,20 @@ struct ClientListener: Sendable {
     private static let defaultBacklog = 8192
 
     init(
-        _ configuration: ServerConfiguration, on group: MultiThreadedEventLoopGroup,
-        _ driver: ServerDriver,
+        _ configuration: ServerConfiguration, _ driver: ServerDriver,
         _ words: FourLetterWords, encryption: Encryption
     ) {
-        self.group = group
         self.driver = driver
         self.words = words
         self.encryption = encryption
         let wanted = configuration.clientPortListenBacklog
         backlog = CInt(wanted > 0 ? wanted : Self.defaultBacklog)
-        buffers = driver.loops.map { ($0, ReadBuffers()) }
+        buffers = driver.loops.all.map { ($0, ReadBuffers()) }
     }
 
     var bootstrap: ServerBootstrap {
         let queue = tls.map { HandshakeQueue(limit: $0.handshakeLimit, driver) }
-        return ServerBootstrap(group: group)
+        return ServerBootstrap(group: driver.loops.clientGroup)
             .serverChannelOption(.backlog, value: backlog)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelInitializer { channel in

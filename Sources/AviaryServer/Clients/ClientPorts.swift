@@ -14,14 +14,14 @@ struct ClientPorts: Sendable {
 
     init(
         _ configuration: ServerConfiguration, _ tls: ClientPortTLS?,
-        on group: MultiThreadedEventLoopGroup, _ driver: ServerDriver, _ words: FourLetterWords,
+        _ driver: ServerDriver, _ words: FourLetterWords,
         _ logger: Logger
     ) {
         self.configuration = configuration
         self.logger = logger
-        let loop = group.next()
+        let loop = driver.mainLoop
         let listener = { (encryption: ClientListener.Encryption) in
-            ClientListener(configuration, on: group, driver, words, encryption: encryption)
+            ClientListener(configuration, driver, words, encryption: encryption)
         }
         let port = { (endpoint: PeerAddress.Endpoint, encryption: ClientListener.Encryption) in
             let listener = listener(encryption)

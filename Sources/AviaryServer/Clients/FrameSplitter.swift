@@ -10,6 +10,18 @@ struct FrameSplitter {
     /// but its length prefix cannot.
     private var remainingBytes = 0
 
+    /// The number of parts that `next` would split these bytes into.
+    func partCount(in bytes: ByteBuffer) -> Int {
+        var (count, index) = (
+            min(1, remainingBytes, bytes.readableBytes), bytes.readerIndex + remainingBytes
+        )
+        while let length = bytes.getInteger(at: index, as: UInt32.self) {
+            count += 1
+            index += MemoryLayout<UInt32>.size + Int(length)
+        }
+        return count
+    }
+
     /// Takes the bytes up to the end of the current frame, without copying; nil if none are left.
     mutating func next(from bytes: inout ByteBuffer) -> ByteBuffer? {
         guard bytes.readableBytes > 0 else { return nil }

@@ -16,7 +16,7 @@ final class HandshakeQueue: Sendable {
 
     private let limit: Int
     private let driver: ServerDriver
-    private let state = Mutex(State())
+    private let state = FairLock(State())
 
     /// - Parameter limit: less than 1 means no limit.
     init(limit: Int, _ driver: ServerDriver) {

@@ -84,16 +84,20 @@ package final class InProcessClient {
         on loop: any EventLoop
     ) -> EventLoopFuture<Outcome> {
         let promise = loop.makePromise(of: Outcome.self)
-        driver.loops[0].execute { InProcessClient(driver, frames, isMulti, promise).begin(caller) }
+        driver.inProcessLoop.execute {
+            InProcessClient(driver, frames, isMulti, promise).begin(caller)
+        }
         return promise.futureResult
     }
 
-    // MARK: On event loop 0
+    // MARK: On the event loop
 
     private func begin(_ caller: Caller) {
         id = driver.connect(self, from: caller.remote, as: caller.identities)
         guard id != nil else { return promise.succeed(.noSession) }
-        limit = driver.loops[0].assumeIsolated().scheduleTask(in: Self.maximumWait) { self.end() }
+        limit = driver.inProcessLoop.assumeIsolated().scheduleTask(in: Self.maximumWait) {
+            self.end()
+        }
         handIn()
     }
 
@@ -108,7 +112,7 @@ package final class InProcessClient {
         case .close: end()
         case .takeMore:
             // Yield to connections that have waited longer.
-            driver.loops[0].assumeIsolated().execute { self.handIn() }
+            driver.inProcessLoop.assumeIsolated().execute { self.handIn() }
         case .read, .wait: break
         }
     }
@@ -117,7 +121,7 @@ package final class InProcessClient {
         guard let id else { return }
         self.id = nil
         limit?.cancel()
-        driver.disconnect(id, byClient: false, on: driver.loops[0])
+        driver.disconnect(id, byClient: false, on: driver.inProcessLoop)
         promise.succeed(outcome)
     }
 

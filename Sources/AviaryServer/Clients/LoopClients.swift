@@ -2,11 +2,16 @@ import AviaryCore
 
 /// The reply handlers of one event loop's connections. Accessed only on that loop.
 final class LoopClients {
+    /// An in-process client has no handler.
+    typealias Delivery = (id: ConnectionID, handler: ClientConnectionHandler?, outbox: Outbox)
+
     private var handlers: [ConnectionID: ClientConnectionHandler] = [:]
     /// In-process clients are rare, so they are looked up after `handlers`, which is on the hot
     /// path.
     private var innerClients: [ConnectionID: InProcessClient] = [:]
-    private let scheduler = TurnScheduler()
+    let scheduler: TurnScheduler
+
+    init(_ scheduler: TurnScheduler) { self.scheduler = scheduler }
 
     func add(_ handler: ClientConnectionHandler, at id: ConnectionID) {
         handlers[id] = handler
@@ -15,11 +20,23 @@ final class LoopClients {
 
     func add(_ client: InProcessClient, at id: ConnectionID) { innerClients[id] = client }
 
-    func send(_ outbox: Outbox, to id: ConnectionID) {
-        if let handler = handlers[id] {
-            handler.send(outbox)
-        } else {
-            innerClients[id]?.take(outbox)
+    /// Takes the outboxes of these connections, each within the limit that the scheduler allows.
+    func collect(_ ids: [ConnectionID], take: (ConnectionID, _ limit: Int) -> Outbox?) -> [Delivery]
+    {
+        var deliveries: [Delivery] = []
+        deliveries.reserveCapacity(ids.count)
+        for id in ids {
+            let handler = handlers[id]
+            let outbox =
+                if let handler { handler.takeOutOfTurn { take(id, $0) } } else { take(id, .max) }
+            if let outbox { deliveries.append((id, handler, outbox)) }
+        }
+        return deliveries
+    }
+
+    func deliver(_ deliveries: [Delivery]) {
+        for (id, handler, outbox) in deliveries {
+            if let handler { handler.send(outbox) } else { innerClients[id]?.take(outbox) }
         }
     }
 

@@ -14,7 +14,7 @@ extension Monitor {
     package func status(
         of member: ServerID, loadSeconds: Int? = nil, on loop: any EventLoop
     ) -> EventLoopFuture<MemberStatus> {
-        let linkLoop = driver.loops[0]
+        let linkLoop = driver.mainLoop
         return linkLoop.flatSubmit {
             self.driver.links.value?.status(of: member, loadSeconds: loadSeconds)
                 ?? linkLoop.makeSucceededFuture(.rejected("it is no longer a member"))

@@ -42,15 +42,15 @@ package final class Monitor: Sendable {
 
     package var status: ServerStatus { read { ServerStatus($0, at: Clock.now) } }
 
-    /// The event loops that serve clients.
-    package var loops: [any EventLoop] { driver.loops }
+    /// The event loops that serve clients and members.
+    package var loops: [any EventLoop] { driver.loops.all }
     package var diskStatistics: DiskStatistics { driver.diskStatistics }
 
     package var portStatistics: PortStatistics { driver.portStatistics }
     package var isLogWritable: Bool { driver.isLogWritable }
 
     package func learnerTraffic(on loop: any EventLoop) -> EventLoopFuture<[LearnerTraffic]> {
-        driver.loops[0].submit { self.driver.links.value?.learnerTraffic ?? [] }.hop(to: loop)
+        driver.mainLoop.submit { self.driver.links.value?.learnerTraffic ?? [] }.hop(to: loop)
     }
 
     package var uptimeMilliseconds: Int64 { Clock.now.monotonicMilliseconds - startedAt }

@@ -14,7 +14,7 @@ extension ServerDriver {
         _ disk: DiskThreads, _ clients: ClientPorts
     ) async throws(LaunchError) {
         if configuration.ensemble == nil { return }
-        let loop = loops[0]
+        let loop = mainLoop
         let factor = configuration.snapshotSizeFactor
         let membership = configuration.quorumSettings().membership
         let listed = Membership(
@@ -68,7 +68,7 @@ extension ServerDriver {
     }
 
     private func openPorts() async throws(LaunchError) {
-        let loop = loops[0]
+        let loop = mainLoop
         do {
             try await awaitingOwnName(logger) {
                 try await loop.flatSubmit {
@@ -84,7 +84,7 @@ extension ServerDriver {
 
     /// Closes the links to the other members.
     func part() async {
-        let parted = loops[0].submit {
+        let parted = mainLoop.submit {
             self.links.value?.stop()
             self.links.value = nil
         }

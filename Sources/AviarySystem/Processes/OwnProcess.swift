@@ -15,6 +15,9 @@ package enum OwnProcess {
 
     package static var fileLimit: Int { softLimit(of: openFiles) }
 
+    /// How many more files and sockets can be opened.
+    package static var freeDescriptors: Int { fileLimit - openFileCount }
+
     /// The limit on the heap and thread stacks, in bytes (`ulimit -d`).
     static var dataLimit: Int { softLimit(of: __rlimit_resource_t(RLIMIT_DATA.rawValue)) }
 

@@ -37,6 +37,9 @@ struct aviary_file {
 /// flags: 0 or AT_SYMLINK_NOFOLLOW.
 int aviary_look(int directory, const char *name, int flags, struct aviary_file *file);
 
+/// The number of processors in the calling thread's affinity mask.
+int aviary_allowed_processors(void);
+
 /// As `__DATE__` has it: `Feb  1 2026`.
 const char *aviary_build_date(void);
 

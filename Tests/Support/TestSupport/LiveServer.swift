@@ -6,6 +6,7 @@ import Logging
 package func testConfiguration(_ directory: String, port: Int = 0) -> ServerConfiguration {
     var configuration = ServerConfiguration(
         dataDir: directory, clientPort: port, clientPortAddress: "127.0.0.1")
+    // Tests inspect the server with these.
     configuration.fourLetterWords = .all
 
     return configuration
@@ -13,7 +14,10 @@ package func testConfiguration(_ directory: String, port: Int = 0) -> ServerConf
 
 package func startServer(_ configuration: ServerConfiguration) async throws -> Server {
     var configuration = configuration
+    // Hundreds of servers run at once, and would each reserve 64 MiB of disk.
     configuration.preAllocSizeKiB = 64
+    // The loops of a production machine, whatever this one has.
+    configuration.clientEventLoops = configuration.clientLoopCount(processors: 16)
     var logger = Logger(label: "test")
     logger.logLevel = .critical
     return try await Server.start(configuration, logger: logger) { error in
