@@ -305,6 +305,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private static let negligibleBacklogBytes = 16 << 10
     /// A larger reply goes through the channel, which is then unwritable for as long as it holds it.
     private static let maximumDirectBytes = 64 << 10
+    /// NIOSSL's buffers keep the size of the largest flush, for each connection of a watch herd.
+    private static let maximumRecordsPerFlush = 128
 
     private func write(_ bytes: ByteBuffer) {
         guard bytes.readableBytes > 0, let context, !isClosing else { return }
@@ -322,8 +324,11 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         output = .unflushed
         if records == nil { return context.write(wrapOutboundOut(rest), promise: nil) }
         // NIOSSL encrypts each write separately, and sends all records together at the flush.
+        var count = 0
         while let part = records?.next(from: &rest) {
             context.write(wrapOutboundOut(part), promise: nil)
+            count += 1
+            if count.isMultiple(of: Self.maximumRecordsPerFlush) { context.flush() }
         }
     }
 
