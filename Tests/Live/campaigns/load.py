@@ -1,7 +1,8 @@
-"""Sends an ensemble pipelined requests of each kind, and checks that no process fails. For Scripts/sanitize."""
+"""Sends servers pipelined requests of each kind, and checks that no process fails. For Scripts/sanitize."""
 
 import subprocess
 import sys
+from typing import Any
 
 import harness
 from harness import ensembles
@@ -14,18 +15,27 @@ def is_served(hosts: str, workload: str) -> bool:
     return subprocess.run(command, stdin=subprocess.DEVNULL, check=False).returncode == 0
 
 
+def survives(servers: list[Any]) -> bool:
+    hosts = ",".join(server.hosts for server in servers)
+    is_well = all(is_served(hosts, workload) for workload in WORKLOADS)
+    for server in servers:
+        if (status := server.terminate()) != 0:
+            print(f"{server.hosts} exited with status {status}:\n{server.log.read_text()[-8000:]}")
+            is_well = False
+    return is_well
+
+
 def main() -> None:
     # Frequent snapshots make the snapshot thread share the tree with the writers.
-    ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3, settings=("snapCount=5000",))
+    settings = ("snapCount=5000",)
+    ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3, settings=settings)
+    # A standalone server commits on another thread than a member does.
+    standalone = harness.Server(settings)
     try:
-        ensemble.start()
-        is_well = all(is_served(ensemble.hosts, workload) for workload in WORKLOADS)
-        for member in ensemble.members:
-            if (status := member.terminate()) != 0:
-                print(f"member {member.identity} exited with status {status}:\n{member.log.read_text()[-8000:]}")
-                is_well = False
+        is_well = survives(ensemble.start().members) and survives([standalone.start()])
     finally:
         ensemble.stop()
+        standalone.stop()
     sys.exit(0 if is_well else 1)
 
 

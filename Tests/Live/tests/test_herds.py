@@ -1,7 +1,10 @@
-"""One transaction fires millions of watch events over TLS, and the leader still keeps in touch with its followers."""
+"""Millions of watch events over TLS cost neither the leader nor a watcher."""
 
+import os
+import selectors
 import struct
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import harness
 from harness import bulk, ensembles, operations, rawclient
@@ -52,3 +55,50 @@ class HerdOverTLS(unittest.TestCase):
             # Each event is a TLS record of its own, and a read returns one record.
             self.assertEqual(expected, sorted(watcher.socket.read() for _ in paths))
         self.assertEqual(epoch, ensemble.write_nothing() >> 32, "the epoch")
+
+
+def count_served(clients, byte_count):
+    """How many clients receive this many bytes. Decrypting them would make the clients slower than the server."""
+    received = {client.socket.fileno(): 0 for client in clients}
+    with selectors.DefaultSelector() as selector:
+        for descriptor in received:
+            selector.register(descriptor, selectors.EVENT_READ)
+        while selector.get_map() and (ready := selector.select(ensembles.LONGEST_WAIT_SECONDS)):
+            for key, _ in ready:
+                count = len(os.read(key.fd, 1 << 20))
+                received[key.fd] += count
+                if not count or received[key.fd] >= byte_count:
+                    selector.unregister(key.fd)
+    return sum(count >= byte_count for count in received.values())
+
+
+@only_aviary
+class FastWriter(unittest.TestCase):
+    has_real_timeouts = True
+
+    def test_it_is_slowed_down_and_no_watcher_is_dropped_with_four_loops(self):
+        self.assert_watchers_stay(loops=4)
+
+    def test_it_is_slowed_down_and_no_watcher_is_dropped_with_one_loop(self):
+        self.assert_watchers_stay(loops=1)
+
+    def assert_watchers_stay(self, loops):
+        path, writes, record_overhead = "/" + "n" * 31, 10_000, 22
+        self.enterContext(harness.options.applied(tls=True, loops=loops))
+        # The events add up to more than this limit.
+        server = harness.Server((f"memoryLimit={128 << 20}", "maxClientCnxns=0"))
+        self.addCleanup(server.stop)
+        server.start()
+        writer, *watchers = clients = [server.client(timeout_milliseconds=60_000, limit=60) for _ in range(301)]
+        for client in clients:
+            self.addCleanup(client.abandon)
+        writer.create(path)
+        for watcher in watchers:
+            bulk.complete(watcher, [operations.add_watch(path)])
+
+        with ThreadPoolExecutor(1) as pool:
+            written = pool.submit(bulk.complete, writer, [operations.set_data(path, b"")] * writes, window=200)
+            served = count_served(watchers, writes * (len(deletion_event(0, path)) + record_overhead))
+            written.result()
+
+        self.assertEqual(len(watchers), served)
