@@ -49,7 +49,7 @@ package struct Server: Sendable {
             authentication = try Self.authentication(configuration) { logger.warning("\($0)") }
             tls = try ClientPortTLS(configuration, logger)
         }
-        let loops = ServerLoops(clientCount: loopCount)
+        let loops = try ServerLoops(clientCount: loopCount)
         let core = ServerCore(
             settings: configuration.coreSettings(freeDescriptors: OwnProcess.freeDescriptors),
             tree: data.tree,

@@ -1,3 +1,5 @@
+import AviaryConfiguration
+import AviarySystem
 import NIOCore
 import NIOPosix
 
@@ -10,8 +12,17 @@ struct ServerLoops: Sendable {
     /// The client loops, and then the main loop if it is a separate one.
     let all: [any EventLoop]
 
-    init(clientCount: Int) {
+    private static let descriptorsPerLoop = 3
+
+    init(clientCount: Int) throws(LaunchError) {
         precondition(clientCount < Int(UInt8.max), "a loop's index is kept in a byte")
+        // NIO traps if it cannot open a loop's descriptors. The main and admin loops count too.
+        guard OwnProcess.freeDescriptors > (clientCount + 2) * Self.descriptorsPerLoop else {
+            throw LaunchError(
+                message:
+                    "\(OwnProcess.fileLimit) file descriptors are too few for the event loops; "
+                    + "raise ulimit -n or LimitNOFILE, or lower clientEventLoops", exitCode: 2)
+        }
         self.clientCount = clientCount
         clientGroup = MultiThreadedEventLoopGroup(numberOfThreads: clientCount)
         mainGroup = clientCount > 1 ? MultiThreadedEventLoopGroup(numberOfThreads: 1) : nil

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <malloc.h>
+#include <pthread.h>
 #include <sched.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -53,6 +54,17 @@ int aviary_allowed_processors(void) {
     cpu_set_t mask[8192 / CPU_SETSIZE];
     if (sched_getaffinity(0, sizeof mask, mask) != 0) return (int)sysconf(_SC_NPROCESSORS_ONLN);
     return CPU_COUNT_S(sizeof mask, mask);
+}
+
+void aviary_limit_stacks(size_t bytes) {
+    pthread_attr_t attributes;
+    size_t current;
+    if (pthread_getattr_default_np(&attributes) != 0) return;
+    if (pthread_attr_getstacksize(&attributes, &current) == 0 && current > bytes &&
+        pthread_attr_setstacksize(&attributes, bytes) == 0) {
+        pthread_setattr_default_np(&attributes);
+    }
+    pthread_attr_destroy(&attributes);
 }
 
 const char *aviary_build_date(void) { return __DATE__; }

@@ -40,6 +40,9 @@ int aviary_look(int directory, const char *name, int flags, struct aviary_file *
 /// The number of processors in the calling thread's affinity mask.
 int aviary_allowed_processors(void);
 
+/// Lowers the stack size of the threads that start from now on.
+void aviary_limit_stacks(size_t bytes);
+
 /// As `__DATE__` has it: `Feb  1 2026`.
 const char *aviary_build_date(void);
 

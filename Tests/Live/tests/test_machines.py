@@ -62,6 +62,17 @@ class ServerThreads(MachineCase):
         self.assertLessEqual(self.threads_after_serving(64, f"--data={1 << 30}"), MAXIMUM_THREADS)
 
 
+class TightLimits(MachineCase):
+    def test_the_stacks_of_four_loops_fit_into_a_data_limit_of_128_mib(self):
+        client = self.start(16, f"prlimit --core=0 --data={128 << 20} {harness.DEFAULT}").client()
+        self.assertEqual(rawclient.OK, client.create("/node", bytes(1_000_000)).error)
+        client.close_session()
+
+    def test_too_few_descriptors_for_the_loops_are_a_configuration_error(self):
+        with self.assertRaisesRegex(harness.StartRefused, "(?s)code 2.*lower clientEventLoops"):
+            self.start(16, f"prlimit --core=0 --nofile=90 {harness.DEFAULT}", "clientEventLoops=64")
+
+
 class Ports(MachineCase):
     def test_a_server_with_several_loops_listens_on_the_wildcard_address(self):
         self.enterContext(private_network())
