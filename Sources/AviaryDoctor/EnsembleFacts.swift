@@ -85,7 +85,8 @@ package struct EnsembleFacts: Sendable {
         }
         return "add \(missing.joined(separator: ",")) to 4lw.commands.whitelist"
             + (isAuthenticated && !needsDump
-                ? ", or log in as one of the administrators in zoo.cfg" : "")
+                ? ", or log in as one of the administrators in zoo.cfg; servers after 0.5.0 accept that, and log why they refuse a login"
+                : "")
     }
 
     /// The number of voters, as far as it is known.

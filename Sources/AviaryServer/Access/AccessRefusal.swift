@@ -37,7 +37,8 @@ extension AccessRefusal {
         var text =
             "\(row.title) needs an administrator\(row.callers == .grantees ? " or a grant" : ""), and the server \(seen). "
         text +=
-            "Check the login, use that of superDigest or superUser, or set administrators=\(own) in zoo.cfg and send SIGHUP."
+            "Check the login, use that of superDigest or superUser, or set administrators=\(own) in zoo.cfg and send SIGHUP. "
+            + "If that key is set already, append the identity after a semicolon."
         if row.callers == .monitors, row.words.allSatisfy(FourLetterWordWhitelist.known.contains) {
             text +=
                 " To let anyone ask this server, add \(row.words.joined()) to its 4lw.commands.whitelist."

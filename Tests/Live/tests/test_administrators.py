@@ -230,6 +230,12 @@ class Rules(SiteCase):
         shown = server.log_text() + self.http.ask("/api/settings")[2] + self.http.ask("/commands/icfg")[2]
         self.assertEqual([], [secret for secret in ("hunter2", digest("ops")[11:]) if secret in shown])
 
+    def test_a_reload_warns_if_the_roots_owners_regain_their_powers(self):
+        server = self.start(harness.SUPER_DIGEST, "administrators=")
+        server.configuration.write_text(server.configuration.read_text().replace("administrators=\n", ""))
+        self.ends(0, "reload", server.hosts, *SUPER)
+        self.assertIn("administrators is no longer set", server.log_text())
+
     def test_whitelisted_words_show_no_private_path_to_the_roots_owner(self):
         server = self.start(harness.SUPER_DIGEST, "4lw.commands.whitelist=mntr,conf,cons,dirs,hash,load")
         owner, client = with_password("owner"), server.client()
