@@ -31,8 +31,8 @@ TIMED = """bursts doctor_healthy.HealthyAviary example_systems examples expiry f
 
 # CI runs everything else. These are expensive variations, most of them with several JVMs.
 NOT_IN_CI = """administrators.Rebinding administrators.Sites.test_image administrators.Sites.test_init
-    administrators.Sites.test_kerberos administrators.Sites.test_password
-    bench.AgainstApache bench.Workloads c_client_suite certificate_files.Members chains.Chains.test_apache_* crash_reports.Release
+    administrators.Sites.test_kerberos administrators.Sites.test_password bench.AgainstApache bench.Workloads
+    c_client_suite certificate_files.Members chains.Chains.test_apache_* crash_reports.Release
     differential.BesideApache.test_random_* doctor.FaultsOf*Apache doctor_healthy.HealthyApache ensemble_mixed.Mixed
     ensemble_mixed.Replacement example_systems.Secured health histories interop.DataDirectory kazoo.Recipes
     kazoo_suite.TLS.test_the_rest_* large_site lifecycle.Lifecycle locks.Contention long_steps
