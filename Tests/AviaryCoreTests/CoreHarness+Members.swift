@@ -30,9 +30,10 @@ extension CoreHarness {
 
     /// Server 3, which leads epoch 1 and is followed by server 1.
     static func leader(
-        endOfEpoch: UInt32 = .max, _ change: (inout ServerSettings) -> Void = { _ in }
+        endOfEpoch: UInt32 = .max, holdsConnections: Bool? = nil,
+        _ change: (inout ServerSettings) -> Void = { _ in }
     ) -> CoreHarness {
-        let harness = member(3, endOfEpoch: endOfEpoch, change)
+        let harness = member(3, endOfEpoch: endOfEpoch, holdsConnections: holdsConnections, change)
         harness.elect(3, with: 1)
         harness.meet(1, over: followerLink)
         harness.follower = followerLink

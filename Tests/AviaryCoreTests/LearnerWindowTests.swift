@@ -65,6 +65,9 @@ struct LearnerWindowTests {
         #expect(!harness.saidToLearners().contains(answer))
         try acknowledge()
         try acknowledge()
+        // The session's move is proposed after those requests, and is answered when it commits.
+        #expect(proposed == [1, 2] && !harness.saidToLearners().contains(answer))
+        try acknowledge()
         #expect(proposed == [1, 2] && harness.saidToLearners().contains(answer))
     }
 }

@@ -71,6 +71,8 @@ struct RecordedLeaderTests {
             ensemble: EnsembleConfiguration(
                 voters: (1...3).map { ServerID($0) }, version: zxid(1, 0)))
         quorum.tickTime = 1000
+        // Apache logs no session moves, so they would shift the recorded zxids.
+        quorum.holdsConnections = false
         return CoreHarness(
             {
                 $0.server = ServerID(row.leader)

@@ -95,7 +95,8 @@ struct ResumptionTests {
     @Test func `a leader that logs no moves resumes a session only after a quorum confirms it`()
         throws
     {
-        let harness = CoreHarness.leader()
+        // A leader logs moves only in order to hold connections.
+        let harness = CoreHarness.leader(holdsConnections: false)
         let earlier = try #require(harness.connect())
         earlier.shake()
         let session = try #require(earlier.connectResponse()).session
@@ -109,7 +110,8 @@ struct ResumptionTests {
     }
 
     @Test func `a leader confirms a session only after committing its earlier writes`() throws {
-        let harness = CoreHarness.leader()
+        // A logged move would put the answer behind those writes anyway.
+        let harness = CoreHarness.leader(holdsConnections: false)
         let client = try #require(harness.connect())
         client.shake()
         let session = try #require(client.connectResponse()).session

@@ -114,6 +114,7 @@ struct ApacheHabitsTests {
         bench.step(.epochsSaved)
         _ = bench.fromLearner(.ackEpoch(lastZxid: .zero, currentEpoch: 0), link: 10)
         bench.step(.epochsSaved)
+        bench.step(.logRead(nil, LinkID(10)))
         #expect(bench.fromLearner(.ack(zxid(1, 1)), link: 10) == [])
         bench.step(.learnerDrained(LinkID(10)))
         #expect(bench.fromLearner(.ack(zxid(2, 0)), link: 10).contains(.changed(.leading)))

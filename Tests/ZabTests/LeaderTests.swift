@@ -427,8 +427,10 @@ struct LeaderTests {
         let late = LinkID(11)
         #expect(
             bench.fromLearner(.ackEpoch(lastZxid: .zero, currentEpoch: 0), link: 11) == [
-                .sendSnapshot(zxid(2, 0), late), .awaitDrain(late),
+                .readLog(from: .zero, through: zxid(1, 0), late)
             ])
+        #expect(
+            bench.step(.logRead(nil, late)) == [.sendSnapshot(zxid(2, 0), late), .awaitDrain(late)])
         #expect(
             bench.step(.learnerDrained(late)) == [
                 .sendToLearner(.proposal(next), late), .sendToLearner(newLeader, late),

@@ -43,6 +43,8 @@ struct RecordedRole: CustomTestStringConvertible {
     func settings(_ recording: Recording) -> QuorumSettings {
         var settings = QuorumSettings(server: id, ensemble: ensemble(recording))
         settings.tickTime = 1000
+        // A recording has no log files to read.
+        settings.readsLog = false
         change(&settings)
         return settings
     }
