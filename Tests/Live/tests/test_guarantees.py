@@ -36,8 +36,8 @@ BACKLOG_VALUE, BACKLOG_VALUES = bytes(50_000), 36
 HANG_MILLISECONDS = 600_000
 # Longer than a test waits, so that only leaderTimeout can explain an election.
 ENDLESS_SYNC_LIMIT = "syncLimit=1000"
-# Fewer than a thread executes while it holds the core's lock.
-INSTRUCTIONS_PER_STEP = 100
+# Fewer than a thread executes while it holds the lock of an event loop's tasks.
+INSTRUCTIONS_PER_STEP = 40
 TIME_LIMIT_SECONDS = 600 + LONGEST_PARTITION_SECONDS * (CAMPAIGN_PARTITIONS if FULL else PARTITIONS)
 
 
@@ -229,25 +229,26 @@ class GrayFailures(DeploymentCase):
         self.assertEqual(written, leader.nodes())
 
     def test_a_leader_whose_core_is_blocked_is_replaced(self):
-        """The log's thread is stopped while it holds the core's lock. No other thread is stopped."""
+        """The log's thread is stopped while it holds a lock that the main loop needs. No other thread is stopped."""
         leader, *others = self.deploy(ENDLESS_SYNC_LIMIT)
         loads.overwrite(leader, 1)
-        reader = loads.connect(leader)
+        # The leader's client loops answer reads by themselves, but a follower's sync needs its main loop.
+        reader = loads.connect(others[0])
         self.addCleanup(reader.abandon)
 
         def is_answered(*request):
             reader.send(*request)
-            while not select.select([reader.socket], [], [], 0.05)[0]:
-                if any(host.mode() == "leader" for host in others):
-                    return False
-            return reader.receive()
+            is_prompt = select.select([reader.socket], [], [], 0.05)[0]
+            # The follower holds the request through an election, and the next leader answers it.
+            reader.receive()
+            return is_prompt or not any(host.mode() == "leader" for host in others)
 
         with TracedThread(log_thread(leader.process)) as thread:
             # The thread will take the lock to report that this write is durable.
             request = (rawclient.SET_DATA, rawclient.set_record("/", b""))
             blocked = time.monotonic()
             while is_answered(*request):
-                request = (rawclient.EXISTS, rawclient.watch_record("/"))
+                request = (rawclient.SYNC, rawclient.text("/"))
                 thread.step(INSTRUCTIONS_PER_STEP)
                 blocked = time.monotonic()
             written = self.assert_replaced("a leader with a blocked core", blocked, others)
