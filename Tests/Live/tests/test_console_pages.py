@@ -56,7 +56,8 @@ class ConsolePages(browser.Browser):
         self.wait_for('/later', 'main a')
         self.open('activity', match='late')
         self.wait_for('1 write ', '#writes')
-        self.assertEqual({'/', '/later'}, set(self.texts('main a')))
+        # The filter does not apply to the load above, which may have sampled /app by now.
+        self.assertEqual({'/', '/later'}, set(self.texts('#writes ~ div a')))
 
     def test_storage_shows_syncs_and_files(self):
         client = self.client()
