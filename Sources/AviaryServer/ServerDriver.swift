@@ -36,7 +36,7 @@ final class ServerDriver: Sendable {
         var pauses = Distribution()
     }
 
-    /// The log thread's queue. It has its own lock, so the thread never waits for the core. Effects
+    /// The log thread's queue. It has its own lock, so draining it never waits for the core. Effects
     /// are enqueued under the core's lock too, which preserves their order.
     private struct DiskQueue: Sendable {
         /// Kept in their original batches, since concatenating them would copy each effect.
