@@ -168,9 +168,8 @@ class Process(unittest.TestCase):
         client = server.client()
         for number in (signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2, signal.SIGQUIT):
             server.process.send_signal(number)
-        report = harness.wait_until(lambda: 'zk_server_state' in server.log_text() and server.log_text(),
-                                    what='the state that SIGQUIT asks for')
-        self.assertIn('SIGHUP', report)
+        harness.wait_until(lambda: 'zk_server_state' in server.log_text(), what='the state that SIGQUIT asks for')
+        harness.wait_until(lambda: 'SIGHUP' in server.log_text(), what='the reload')
         # `cons` names the client.
         harness.wait_until(lambda: f'sid=0x{client.session[0]:x}' in server.log_text(), what='the client')
         client.create('/after')
