@@ -42,14 +42,10 @@ struct ClientListener: Sendable {
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelInitializer { channel in
                 queue?.listen(on: channel)
-                return keptFromChildren(channel)
-            }
-            .childChannelInitializer { channel in
-                do {
-                    try prepare(channel, queue)
-                    return channel.eventLoop.makeSucceededVoidFuture()
-                } catch {
-                    return channel.eventLoop.makeFailedFuture(error)
+                return channel.eventLoop.makeCompletedFuture {
+                    try channel.keepFromChildren()
+                    try channel.pipeline.syncOperations.addHandler(
+                        AcceptedChannelHandler { try prepare($0, queue) })
                 }
             }
     }
