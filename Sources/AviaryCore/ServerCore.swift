@@ -94,6 +94,8 @@ package struct ServerCore: ~Copyable, Sendable {
     var now: Now { context.now }
     /// The work done in a connection's last turn; see `ServerSettings.maximumTurnWork`.
     package var turnWork: Int { context.turnWork }
+    /// The number of bytes that take one unit of work to copy.
+    package static var bytesPerWork: Int { StepContext.bytesPerWork }
 
     /// Borrows the driver's effects until `leave`. Entry points do not call each other.
     @inline(__always)

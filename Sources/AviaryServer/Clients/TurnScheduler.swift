@@ -1,3 +1,4 @@
+import AviaryCore
 import AviarySystem
 import NIOCore
 
@@ -20,7 +21,6 @@ final class TurnScheduler {
     /// The most work in a light turn: a few small requests.
     private static let lightWork = 2 * workPerTurn
     private static let inputBytesPerWork = 4
-    private static let copiedBytesPerWork = 256
     private static let workPerRecord = 8
 
     /// The account of a new connection. Its handshake gets a high cost estimate, so that a
@@ -37,7 +37,7 @@ final class TurnScheduler {
     private let loop: any EventLoop
     private let hasSiblings: Bool
     /// This loop's part of `sliceWork`. Client loops wait for each other at the lock, and for a core
-    /// if they share one, so they divide a slice among them.
+    /// if they share one, so they divide a slice among them while connections are queued.
     private let budget: Int
 
     init(on loop: any EventLoop, clientLoopCount: Int) {
@@ -53,8 +53,8 @@ final class TurnScheduler {
     /// slice once such turns have used much more than they were expected to.
     func admits(byteCount: Int, _ account: Account) -> Bool {
         hasPolled = true
-        return usedWork < budget
-            && (!isSliceDue || Self.estimate(byteCount, account) <= Self.lightWork)
+        guard isSliceDue else { return usedWork < Self.sliceWork }
+        return usedWork < budget && Self.estimate(byteCount, account) <= Self.lightWork
     }
 
     /// A turn costs about as much as the previous one, unless there is more input.
@@ -94,10 +94,10 @@ final class TurnScheduler {
 
     /// With TLS, this assumes the worst case: small watch events, each in a record of its own.
     private static func outputBytesPerWork(_ isEncrypted: Bool) -> Int {
-        isEncrypted ? 8 : copiedBytesPerWork
+        isEncrypted ? 8 : ServerCore.bytesPerWork
     }
 
-    static func copyingWork(_ byteCount: Int) -> Int { byteCount / copiedBytesPerWork }
+    static func copyingWork(_ byteCount: Int) -> Int { byteCount / ServerCore.bytesPerWork }
 
     static func encryptionWork(_ byteCount: Int, records: Int) -> Int {
         records * workPerRecord + copyingWork(byteCount)
