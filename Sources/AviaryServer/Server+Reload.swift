@@ -18,9 +18,9 @@ extension Server {
     package func reload(_ configuration: ServerConfiguration) async -> [String] {
         monitor.adopt(configuration.privileges)
         driver.enter { core, effects, _ in
-            TenantReload.begin(configuration.core.tenants, in: &core, into: &effects)
+            core.reloadTenants(configuration.core.tenants, into: &effects)
         }
-        while driver.enter({ core, _, _ in TenantReload.recountWatches(in: &core) }) {
+        while driver.enter({ core, _, _ in core.recountWatches() }) {
             try? await Task.sleep(for: .milliseconds(1))
         }
         return monitor.reloadedSettings.withLock { $0.reload(from: configuration) }

@@ -4,7 +4,7 @@ import AviaryWire
 @testable import AviaryLoad
 
 extension CoreHarness {
-    func reading() -> LoadReading { LoadReading(takingFrom: &core, at: now) }
+    func reading() -> LoadReading { core.takeLoadReading(at: now) }
 
     /// A history that begins now.
     func history() -> LoadHistory {
@@ -25,8 +25,8 @@ extension CoreHarness {
     }
 
     func reload(_ tenants: [Tenant]) {
-        TenantReload.begin(tenants, in: &core, into: &effects)
-        while TenantReload.recountWatches(in: &core) {}
+        core.reloadTenants(tenants, into: &effects)
+        while core.recountWatches() {}
         carry(&effects)
     }
 }

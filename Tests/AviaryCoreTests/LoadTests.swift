@@ -144,7 +144,7 @@ struct LoadTests {
     @Test func `shedding closes a share of the connections and keeps their sessions`() {
         let clients = (0..<8).map { harness.client(host: $0 < 4 ? "10.0.0.1" : "10.0.0.2") }
         let order = Shedding(percentage: 50, host: "10.0.0.2")
-        #expect(order.apply(to: &harness.core, seed: 1, into: &harness.effects) == 2)
+        #expect(harness.core.shed(order, seed: 1, into: &harness.effects) == 2)
         for client in clients { _ = client.replies() }
         #expect(clients[..<4].allSatisfy { !$0.isClosed } && clients.count(where: \.isClosed) == 2)
         #expect(harness.core.sessionCount == 8)

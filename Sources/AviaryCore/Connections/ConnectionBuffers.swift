@@ -105,7 +105,7 @@ struct BufferLedger: Sendable {
     private(set) var usage = BufferUsage()
     /// The part of the input that exceeds each connection's own allowance.
     private(set) var readAheadBytes = 0
-    /// The unsent output of the change feed's streams; see `FeedMemory`.
+    /// The unsent output of the change feed's streams; see `ServerCore.chargeFeed`.
     var streamBytes = 0
     /// The bytes saved by sharing pieces: the sum of the connections' usage minus `usage`.
     private(set) var savedBytes = 0

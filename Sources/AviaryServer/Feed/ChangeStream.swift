@@ -153,7 +153,7 @@ package final class ChangeStream: Sendable {
         let (source, walk, hasRoom) = monitor.read {
             (
                 FeedSource($0), takesTree ? SubtreeWalk(format.path, in: $0.tree) : nil,
-                FeedMemory.hasRoom(in: $0)
+                $0.hasRoomForFeed
             )
         }
         if let source, let walk { state.stream.begin(with: walk, source, at: now) }
@@ -182,7 +182,7 @@ package final class ChangeStream: Sendable {
     private func charge(_ byteCount: Int, _ state: inout State) {
         let change = byteCount - exchange(&state.chargedBytes, with: byteCount)
         if change == 0 { return }
-        driver.enter { core, effects, _ in FeedMemory.charge(change, in: &core, into: &effects) }
+        driver.enter { core, effects, _ in core.chargeFeed(byteCount: change, into: &effects) }
     }
 
     private func finish() {

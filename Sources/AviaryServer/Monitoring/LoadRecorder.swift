@@ -48,7 +48,7 @@ final class LoadRecorder: Sendable {
     }
 
     private func takeReading() {
-        let reading = driver.state.withLock { LoadReading(takingFrom: &$0.core, at: Clock.now) }
+        let reading = driver.state.withLock { $0.core.takeLoadReading(at: Clock.now) }
         let streamed = streams.withLock { exchange(&$0, with: StreamLoad()) }
         let stall = history.withLock {
             $0.add(reading, streams: streamed, at: Clock.now.monotonicMilliseconds)

@@ -54,7 +54,7 @@ extension Monitor {
     /// - Returns: the number of connections closed.
     package func shed(_ order: Shedding, by caller: Caller) -> Int {
         let count = driver.enter { core, effects, _ in
-            order.apply(to: &core, seed: .random(in: 1...UInt64.max), into: &effects)
+            core.shed(order, seed: .random(in: 1...UInt64.max), into: &effects)
         }
         driver.logger.notice(
             "an administrator has shed connections", metadata: ["count": "\(count)"])
