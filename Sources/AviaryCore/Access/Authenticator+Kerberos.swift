@@ -25,16 +25,13 @@ extension Authenticator {
 
     /// Replies to the client with the result of a token check, and resumes the connection.
     mutating func finishKerberosCheck(
-        of id: ConnectionID, _ step: KerberosStep, _ connections: inout ConnectionTable,
-        _ context: inout StepContext
+        on slot: UInt32, _ step: KerberosStep, reply: inout ByteBuffer,
+        _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
-        let slot = id.slot
-        guard connections.contains(id), connections[slot].phase != .closing,
+        guard connections[slot].phase != .closing,
             case .checking(let exchange, let xid, _) = connections[slot].kerberos
         else { return }
         connections[slot].kerberos = .idle(exchange)
-        var reply = ByteBuffer()
-        swap(&reply, &connections[slot].flow.outbox)
         switch step {
         case .challenge(let token): answerSASL(xid, token, reply: &reply)
         case .authenticated(let user):
@@ -49,7 +46,6 @@ extension Authenticator {
             // error as final.
             connections.close(slot, .authenticationFailed(scheme: SASLPolicy.scheme), &context)
         }
-        swap(&reply, &connections[slot].flow.outbox)
         connections.list(slot, &context)
     }
 }

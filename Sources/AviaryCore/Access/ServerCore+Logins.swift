@@ -69,6 +69,10 @@ extension ServerCore {
     ) {
         enter(&output, at: now)
         defer { leave(&output) }
-        authenticator.finishKerberosCheck(of: id, step, &connections, &context)
+        guard connections.contains(id) else { return }
+        withOutbox(of: id.slot) { core, reply in
+            core.authenticator.finishKerberosCheck(
+                on: id.slot, step, reply: &reply, &core.connections, &core.context)
+        }
     }
 }

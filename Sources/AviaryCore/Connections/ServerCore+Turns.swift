@@ -37,11 +37,11 @@ extension ServerCore {
             connections[slot].heardAt = now.monotonicMilliseconds
             sessions.touch(connections[slot].session, at: now)
             if connections[slot].flow.pause == .memory {
-                var reply = exchange(&connections[slot].flow.outbox, with: ByteBuffer())
-                let since = connections[slot].flow.pausedAt
-                connections[slot].answerPingEarly(
-                    waitingSince: since, tree.lastProcessedZxid, to: &reply, &context)
-                connections[slot].flow.outbox = reply
+                let (since, zxid) = (connections[slot].flow.pausedAt, tree.lastProcessedZxid)
+                withOutbox(of: slot) { core, reply in
+                    core.connections[slot].answerPingEarly(
+                        waitingSince: since, zxid, to: &reply, &core.context)
+                }
             }
         }
     }
@@ -68,14 +68,26 @@ extension ServerCore {
         connections.contains(id) && connections[id.slot].flow.isListed
     }
 
+    /// Lends a connection's outbox to `body`, which may also change the rest of the core.
+    @inline(__always)
+    mutating func withOutbox<Result>(
+        of slot: UInt32, _ body: (inout ServerCore, inout ByteBuffer) -> Result
+    ) -> Result {
+        var reply = exchange(&connections[slot].flow.outbox, with: ByteBuffer())
+        defer { swap(&reply, &connections[slot].flow.outbox) }
+        return body(&self, &reply)
+    }
+
     /// - Returns: whether a frame was processed.
     private mutating func takeTurn(with bytes: inout ByteBuffer, on slot: UInt32) -> Bool {
-        var reply = exchange(&connections[slot].flow.outbox, with: ByteBuffer())
         let isOverdue =
             !connections[slot].flow.overdue.isEmpty
             && !connections[slot].flow.buffers.blocksRequests
         if isOverdue {
-            database.answerOverdue(on: slot, reply: &reply, &connections, &context)
+            withOutbox(of: slot) { core, reply in
+                core.database.answerOverdue(
+                    on: slot, reply: &reply, &core.connections, &core.context)
+            }
             finishLocalClose(on: slot)
         }
         // Usually nothing is left from an earlier read, and the frames are parsed where they are.
@@ -88,8 +100,9 @@ extension ServerCore {
         }
         let frames = front ?? bytes
         let (before, isNew) = (context.statistics.packetsReceived, connections[slot].phase == .new)
-        let (consumed, obstacle) = takeFrames(in: frames.readableBytesSpan, on: slot, reply: &reply)
-        swap(&reply, &connections[slot].flow.outbox)
+        let (consumed, obstacle) = withOutbox(of: slot) { core, reply in
+            core.takeFrames(in: frames.readableBytesSpan, on: slot, reply: &reply)
+        }
         context.statistics.bytesReceived += consumed
         context.turnWork += exchange(&connections[slot].flow.unchargedWork, with: 0)
         let count = context.statistics.packetsReceived - before

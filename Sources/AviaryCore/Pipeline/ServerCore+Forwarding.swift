@@ -91,11 +91,10 @@ extension ServerCore {
             switch forwarded.syncs.popFirst() {
             case .client(let sync):
                 if case .sync(let path, _) = sync.work { completeSync(of: path, for: sync.caller) }
-                if case .revalidation(let session, _, _, _) = sync.work,
-                    let id = sync.caller.connection
-                {
-                    sessions.revalidated(
-                        session, tree.sessions[session] != nil, for: id, &connections, &context)
+                if case .revalidation(let session, _, _, _) = sync.work {
+                    answerRevalidation(
+                        of: session, isValid: tree.sessions[session] != nil,
+                        for: sync.caller.connection, over: nil)
                 }
                 connections.openWindow(&context)
             case .observer(let link): drive(.answer(.sync, link))
@@ -109,7 +108,7 @@ extension ServerCore {
             case .client(let id) where isValid && observesApache: confirmAfterSync(session, for: id)
             case .client(let id) where isValid: confirmSession(session, for: id)
             case .client(let id):
-                sessions.revalidated(session, false, for: id, &connections, &context)
+                answerRevalidation(of: session, isValid: false, for: id, over: nil)
             case .observer(let link) where isValid:
                 sessions.cutOff(session, .movedOn, &connections, &context)
                 confirmSession(session, over: link)

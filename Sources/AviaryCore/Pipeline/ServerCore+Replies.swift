@@ -43,6 +43,14 @@ extension ServerCore {
         }
     }
 
+    /// Answers a connection's queued requests, up to its next write.
+    mutating func answerWaiting(on slot: UInt32) {
+        withOutbox(of: slot) { core, reply in
+            core.database.answerWaiting(on: slot, reply: &reply, &core.connections, &core.context)
+        }
+        finishLocalClose(on: slot)
+    }
+
     /// Lets `body` write the reply to a connection's oldest pending request, and then answers the
     /// requests queued behind it.
     @inline(__always)
@@ -55,11 +63,12 @@ extension ServerCore {
         else { return }
         let slot = id.slot
         context.statistics.updateLatency.add(now.monotonicMilliseconds - caller.arrivedAt)
-        var reply = ByteBuffer()
-        swap(&reply, &connections[slot].flow.outbox)
         if caller.request == .createSession {
             connections[slot].timeCommit(of: caller, zxid, &context) { _ in }
-            sessions.sessionCreated(on: slot, reply: &reply, &connections, &context)
+            withOutbox(of: slot) { core, reply in
+                core.sessions.sessionCreated(
+                    on: slot, reply: &reply, &core.connections, &core.context)
+            }
         } else {
             context.statistics.waitingConnections.add(
                 Int64(connections.throttle.waitingConnectionCount))
@@ -67,9 +76,9 @@ extension ServerCore {
             guard case .inFlight(let cost)? = connections.popWaiting(on: slot) else {
                 preconditionFailure("a connection waits for each of its writes in order")
             }
-            let start = reply.writerIndex
-            body(&self, &reply, slot)
-            let replyBytes = reply.writerIndex - start
+            let start = connections[slot].flow.outbox.writerIndex
+            withOutbox(of: slot) { body(&$0, &$1, slot) }
+            let replyBytes = connections[slot].flow.outbox.writerIndex - start
             connections[slot].timeCommit(of: caller, zxid, &context) {
                 ($0.requestBytes, $0.replyBytes) = (cost, replyBytes)
                 path(&$0.path)
@@ -78,12 +87,8 @@ extension ServerCore {
                 connections.tenants.charge(
                     replyBytes: replyBytes, on: &connections.slots[Int(slot)], at: now)
             }
-            if connections[slot].flow.parkedCount > 0 {
-                database.answerWaiting(on: slot, reply: &reply, &connections, &context)
-                finishLocalClose(on: slot)
-            }
+            if connections[slot].flow.parkedCount > 0 { answerWaiting(on: slot) }
         }
-        swap(&reply, &connections[slot].flow.outbox)
         connections.accountForOutbox(of: slot, &context)
         connections.list(slot, &context)
     }

@@ -115,9 +115,18 @@ extension ServerCore {
         of id: SessionID, isValid: Bool, for connection: ConnectionID?, over link: LinkID?
     ) {
         if let link { drive(.answer(.revalidated(id, isValid: isValid), link)) }
-        if let connection {
-            sessions.revalidated(id, isValid, for: connection, &connections, &context)
+        guard let connection, connections.contains(connection), case let slot = connection.slot,
+            connections[slot].phase == .establishing
+        else { return }
+        withOutbox(of: slot) { core, reply in
+            if isValid {
+                core.sessions.resume(id, on: slot, reply: &reply, &core.connections, &core.context)
+            } else {
+                core.sessions.refuseSession(
+                    on: slot, .unknownSession(id), reply: &reply, &core.connections, &core.context)
+            }
         }
+        connections.list(slot, &context)
     }
 
     /// Expires a session as if it had timed out.

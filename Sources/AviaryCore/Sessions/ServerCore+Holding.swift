@@ -55,25 +55,23 @@ extension ServerCore {
 
     /// Runs a connection's unanswered requests again. None of them can still commit.
     private mutating func resume(_ slot: UInt32) {
-        var reply = exchange(&connections[slot].flow.outbox, with: ByteBuffer())
         for (request, frame) in connections.release(slot) where connections[slot].phase != .closing
         {
             if !holder.isSettled {
                 connections.close(slot, .roleChanged, &context)
             } else if let frame {
                 context.statistics.requestsResubmitted += 1
-                var reader = JuteReader(frame.readableBytesSpan)
-                if let header = try? RequestHeader(from: &reader) {
-                    write(header, reader, on: slot, reply: &reply)
+                withOutbox(of: slot) { core, reply in
+                    var reader = JuteReader(frame.readableBytesSpan)
+                    guard let header = try? RequestHeader(from: &reader) else { return }
+                    core.write(header, reader, on: slot, reply: &reply)
                 }
             } else {
                 connections.wait(request, on: slot)
             }
         }
         // The first of them need not wait if a sync was answered at once.
-        database.answerWaiting(on: slot, reply: &reply, &connections, &context)
-        finishLocalClose(on: slot)
-        connections[slot].flow.outbox = reply
+        answerWaiting(on: slot)
         connections.listAgain(slot, &context)
     }
 }

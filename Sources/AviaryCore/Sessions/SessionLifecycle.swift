@@ -183,7 +183,7 @@ struct SessionLifecycle: ~Copyable, Sendable {
     }
 
     /// Attaches a session to this connection, and closes its previous one.
-    private mutating func resume(
+    mutating func resume(
         _ id: SessionID, on slot: UInt32, reply: inout ByteBuffer,
         _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
@@ -236,24 +236,6 @@ struct SessionLifecycle: ~Copyable, Sendable {
         response.write(to: &reply)
         reply.endFrame(start)
         context.statistics.packetsSent += 1
-    }
-
-    /// Completes the handshake of a client that is waiting for revalidation.
-    mutating func revalidated(
-        _ session: SessionID, _ isValid: Bool, for id: ConnectionID,
-        _ connections: inout ConnectionTable, _ context: inout StepContext
-    ) {
-        guard connections.contains(id), connections[id.slot].phase == .establishing else { return }
-        var reply = ByteBuffer()
-        swap(&reply, &connections[id.slot].flow.outbox)
-        if isValid {
-            resume(session, on: id.slot, reply: &reply, &connections, &context)
-        } else {
-            refuseSession(
-                on: id.slot, .unknownSession(session), reply: &reply, &connections, &context)
-        }
-        swap(&reply, &connections[id.slot].flow.outbox)
-        connections.list(id.slot, &context)
     }
 
     // MARK: Learners' sessions
