@@ -166,13 +166,14 @@ package struct ServerCore: ~Copyable, Sendable {
             if isLeading { reap() }
             if isLeading { settleAudits() }
         }
-        if holder.isSettled, wasServing { resumeHeld() }
+        if holder.stage == .settled, wasServing { resumeHeld() }
         if learnerWindows.waitingCount > 0 { takeWaitingRequests() }
     }
 
     /// When the driver is to send `deadlinePassed`, in monotonic milliseconds.
     package var deadline: Int64 {
-        let soon = tree.unfreed.isEmpty && !holder.isSettled ? .max : now.monotonicMilliseconds + 1
+        let soon =
+            tree.unfreed.isEmpty && holder.stage != .settled ? .max : now.monotonicMilliseconds + 1
         let quorum = min(
             min(peer.deadline?.milliseconds ?? .max, readOnlyFrom ?? .max), holder.deadline)
         let due = min(

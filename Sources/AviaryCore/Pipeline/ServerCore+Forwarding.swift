@@ -98,7 +98,7 @@ extension ServerCore {
                 }
                 connections.openWindow(&context)
             case .observer(let link): drive(.answer(.sync, link))
-            case .holder: holder.isSettled = true
+            case .holder: holder.settle()
             case nil: break
             }
         case .revalidated(let session, let isValid):

@@ -9,6 +9,15 @@ import Zab
 /// A held connection is answered nothing. Its events, and the replies to writes that turn up in the
 /// log, collect in its outbox, which is discarded if the connection is closed.
 struct ConnectionHolder: Sendable {
+    enum Stage: Sendable {
+        /// The member has no leader, or holds nothing.
+        case waiting
+        /// The member serves again, but requests from its previous link may still commit.
+        case reclaiming
+        /// The tree has every transaction that the earlier requests can ever become.
+        case settled
+    }
+
     struct Held: Sendable {
         let session: SessionID
         let connection: ConnectionID
@@ -38,8 +47,7 @@ struct ConnectionHolder: Sendable {
     private(set) var deadline = Int64.max
     /// When the last of them is closed.
     private(set) var lastDeadline: Int64 = 0
-    /// Whether the tree has every transaction that their earlier requests can ever become.
-    var isSettled = false
+    private(set) var stage = Stage.waiting
 
     var isEmpty: Bool { held.isEmpty }
 
@@ -64,7 +72,7 @@ struct ConnectionHolder: Sendable {
         _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
         if all(in: connections).isEmpty { (held, epoch) = ([:], service?.epoch ?? 0) }
-        isSettled = false
+        stage = .waiting
         let time = context.now.monotonicMilliseconds
         for slot in connections.slotsInUse where !connections[slot].flow.isHeld {
             let (id, session) = (connections[slot].id, connections[slot].session)
@@ -126,6 +134,16 @@ struct ConnectionHolder: Sendable {
     mutating func upgrade(_ session: SessionID, in sessions: inout SessionLifecycle) {
         held[session]?.isLocal = false
         sessions.upgrade(session)
+    }
+
+    mutating func beginReclaiming() {
+        precondition(stage == .waiting, "a member loses one leader before it joins the next")
+        stage = .reclaiming
+    }
+
+    mutating func settle() {
+        precondition(stage == .reclaiming, "sessions are reclaimed before they are settled")
+        stage = .settled
     }
 
     /// Call when all connections have been resumed or closed.

@@ -8,8 +8,8 @@ extension ServerCore {
     mutating func reclaimHeld() {
         if holder.all(in: connections).isEmpty { return holder.end() }
         guard servesClients, peer.hasAllMoves(since: holder.epoch) else { return abandonClients() }
-        holder.isSettled = isLeading
-        if isLeading { return }
+        holder.beginReclaiming()
+        if isLeading { return holder.settle() }
         // Whatever an earlier link has brought the leader is applied before the sync is answered.
         for message in holder.reclaims(applied: tree.lastProcessedZxid, in: connections) {
             drive(.forward(message))
@@ -42,7 +42,7 @@ extension ServerCore {
     mutating func resumeHeld() {
         let hasExtensions = leaderID.map(extensionSupport.supporters.contains) == true
         // A leader that runs out of zxids steps down, which unsettles the rest.
-        for held in holder.all(in: connections) where holder.isSettled {
+        for held in holder.all(in: connections) where holder.stage == .settled {
             let slot = held.connection.slot
             if held.mayResume(connections[slot], as: role, hasExtensions, database.tree) {
                 resume(slot)
@@ -50,14 +50,14 @@ extension ServerCore {
                 connections.close(slot, .roleChanged, &context)
             }
         }
-        if holder.isSettled { holder.end() }
+        if holder.stage == .settled { holder.end() }
     }
 
     /// Runs a connection's unanswered requests again. None of them can still commit.
     private mutating func resume(_ slot: UInt32) {
         for (request, frame) in connections.release(slot) where connections[slot].phase != .closing
         {
-            if !holder.isSettled {
+            if holder.stage != .settled {
                 connections.close(slot, .roleChanged, &context)
             } else if let frame {
                 context.statistics.requestsResubmitted += 1
