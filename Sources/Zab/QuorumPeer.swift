@@ -240,7 +240,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// begins in memory continues in the log if writes overtake it, so the two must leave no gap.
     package var neededLog: Zxid? {
         guard durable.keepsHistory else { return nil }
-        let handlers = phase.leader?.handlers ?? phase.learner?.service?.observerMaster?.handlers
+        let handlers = phase.leader?.handlers ?? phase.learner?.observerMaster?.handlers
         return (handlers ?? []).compactMap(\.neededLog).reduce(durable.history.base, min)
     }
 
@@ -463,7 +463,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         case .notWanted: statistics.unwantedLeaderships += 1
         default: break
         }
-        if phase.part == .leading || phase.learner?.service?.observerMaster != nil {
+        if phase.part == .leading || phase.learner?.observerMaster != nil {
             effects.append(.disconnectLearners)
         }
         if role == .looking {
@@ -518,7 +518,7 @@ extension QuorumPeer.Phase {
     fileprivate var deadline: Instant? { leader?.deadline ?? learner?.deadline ?? nil }
 
     fileprivate mutating func takeDelayedEchoes(at now: Instant) -> [(ServerID, LogSummary.Echo)] {
-        leader?.takeDelayedEchoes(at: now) ?? learner?.service?.observerMaster?.takeDelayedEchoes(
+        leader?.takeDelayedEchoes(at: now) ?? learner?.observerMaster?.takeDelayedEchoes(
             at: now) ?? []
     }
 

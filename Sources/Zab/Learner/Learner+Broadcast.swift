@@ -43,7 +43,7 @@ extension Learner {
             stepDown(.digestMismatch)
         case .revalidated, .extensions: effects.append(.receivedFromLeader(message))
         case .sync:
-            service?.late.append((committed, message))
+            service.late.append((committed, message))
             applyCommitted(at: now, &durable, into: &effects)
         case .upToDate, .unknown: break
         case .leaderInfo, .diff, .trunc, .snap, .newLeader: refuse(message)
@@ -67,7 +67,7 @@ extension Learner {
             else { return }
             stage = .savingCurrent
             durable.noteLeaderList(
-                synchronization?.configuration ?? durable.membership.committed, into: &effects)
+                synchronization.configuration ?? durable.membership.committed, into: &effects)
             if durable.currentEpoch < epoch || durable.hasMarker {
                 durable.enter(epoch, with: end, into: &effects)
             } else {
@@ -91,7 +91,7 @@ extension Learner {
         // During synchronization, a new leader sends a COMMIT for every entry in its log, even for
         // entries that no quorum has yet. So unless LEADERINFO showed that the epoch is already
         // established, apply entries only up to the commit point that LEADERINFO reported.
-        guard let known = synchronization?.leaderSummary?.committed,
+        guard let known = synchronization.leaderSummary?.committed,
             let end = durable.history.endOfBatch(
                 after: durable.applied,
                 upTo: min(
@@ -139,9 +139,9 @@ extension Learner {
         }
         // A sync is answered after the transactions committed before it are applied, and before
         // later transactions are, so that a client gets its responses in request order.
-        while let first = service?.late.first, first.after <= max(end, durable.applied) {
+        while let first = service.late.first, first.after <= max(end, durable.applied) {
             apply(upTo: first.after, &durable, into: &effects)
-            service?.late.removeFirst()
+            service.late.removeFirst()
             effects.append(.receivedFromLeader(first.message))
         }
         apply(upTo: end, &durable, into: &effects)
@@ -162,7 +162,7 @@ extension Learner {
             return
         }
         durable.activate(next, into: &effects)
-        service?.observerMaster?.noteChange(zxid, leader: leader)
+        observerMaster?.noteChange(zxid, leader: leader)
         let isElsewhere = leader != self.leader || durable.membership.isObserver != isObserver
         if isElsewhere { leaves = (after: zxid, for: leader) }
     }
@@ -171,8 +171,8 @@ extension Learner {
         upTo end: Zxid, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         guard end > durable.applied else { return }
-        service?.observerMaster?.announce(appliedUpTo: end, durable, into: &effects)
+        observerMaster?.announce(appliedUpTo: end, durable, into: &effects)
         durable.commit(upTo: end, into: &effects)
-        service?.observerMaster?.synchronizeWaiting(durable, into: &effects)
+        observerMaster?.synchronizeWaiting(durable, into: &effects)
     }
 }

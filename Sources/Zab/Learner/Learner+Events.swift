@@ -25,23 +25,25 @@ extension Learner {
             receive(messages, over: link, at: now, &durable, into: &effects)
         case .forward(let message): if isActive { send(message, into: &effects) }
         case .learnerConnected(let link):
-            if service?.observerMaster == nil { effects.append(.disconnectLearner(link)) }
-            service?.observerMaster?.connected(link, at: now)
-        case .learnerLost(let link): service?.observerMaster?.lost(link)
-        case .learnerProgressed(let link): service?.observerMaster?.progressed(link, at: now)
+            if observerMaster == nil { effects.append(.disconnectLearner(link)) }
+            observerMaster?.connected(link, at: now)
+        case .learnerLost(let link): observerMaster?.lost(link)
+        case .learnerProgressed(let link): observerMaster?.progressed(link, at: now)
         case .learnerDrained(let link):
-            service?.observerMaster?.drained(link, at: now, durable, into: &effects)
+            observerMaster?.drained(link, at: now, durable, into: &effects)
         case .receivedFromLearner(let messages, let link):
-            service?.observerMaster?.receive(messages, from: link, at: now, durable, into: &effects)
+            observerMaster?.receive(messages, from: link, at: now, durable, into: &effects)
         case .logRead(let log, let link):
-            service?.observerMaster?.logRead(
+            observerMaster?.logRead(
                 durable.verified(log, settings), for: link, durable, into: &effects)
         case .answer(let message, let link):
-            service?.observerMaster?.answer(message, to: link, into: &effects)
+            observerMaster?.answer(message, to: link, into: &effects)
         case .deadlinePassed: deadlinePassed(at: now, &durable, into: &effects)
         case .vote(let vote, let sender): receiveVote(vote, from: sender, at: now, durable)
-        case .voterLost(let server): if server == leader { dial?.isLeaderReachable = false }
-        case .voterFound(let server): if server == leader { dial?.isLeaderReachable = true }
+        case .voterLost(let server):
+            if server == leader, !isActive { dial.isLeaderReachable = false }
+        case .voterFound(let server):
+            if server == leader, !isActive { dial.isLeaderReachable = true }
         case .started, .propose, .answerSync, .confirmLeadership, .handOverRequested,
             .learnerSending, .resumed, .treeReloaded:
             break

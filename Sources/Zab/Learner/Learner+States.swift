@@ -52,8 +52,6 @@ extension Learner {
         /// everything that this learner sent before that time.
         var heardAt: Instant?
         var hasMismatch = false
-        /// Nil unless this is a follower that serves observers.
-        var observerMaster: ObserverMaster?
     }
 
     /// Checks the invariants that hold after every event.
@@ -79,6 +77,6 @@ extension Learner {
                 durable.currentEpoch == epoch, "the epoch is entered before it is acknowledged")
             precondition(!durable.hasMarker, "entering an epoch ends a recovery")
         }
-        service?.observerMaster?.checkInvariants(durable)
+        observerMaster?.checkInvariants(durable)
     }
 }

@@ -70,9 +70,9 @@ extension Learner {
             // the leader applies rule 3.
             return reconnect(into: &effects)
         }
-        synchronization?.leaderSummary = summary
-        let request = max(synchronization?.request ?? .incremental, neededRequest(durable))
-        synchronization?.request = request
+        synchronization.leaderSummary = summary
+        let request = max(synchronization.request, neededRequest(durable))
+        synchronization.request = request
         // See `LearnerHandler.mayIgnoreEpoch`.
         let oldest =
             isObserver && capabilities.hasHeartbeats ? durable.currentEpoch : durable.acceptedEpoch
@@ -90,7 +90,7 @@ extension Learner {
 
     private func neededRequest(_ durable: borrowing DurableState) -> SyncRequest {
         let last = durable.appended
-        guard let summary = synchronization?.leaderSummary else {
+        guard let summary = synchronization.leaderSummary else {
             return durable.condition == .suspect ? .snapshot : .incremental
         }
         // The two logs have different leaders for the same epoch. The local entries of that epoch
@@ -123,16 +123,15 @@ extension Learner {
         _ currentEpoch: Int64, at now: Instant, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        guard let vote = synchronization?.vote, var request = synchronization?.request else {
-            preconditionFailure("a learner promises before it serves")
-        }
+        let vote = synchronization.vote
+        var request = synchronization.request
         stage = .accepted
-        synchronization?.acknowledgedAt = now
+        synchronization.acknowledgedAt = now
         // Rule 6: a learner that is ahead of the leader must not count towards the quorum. A
         // request for a snapshot hides the last zxid from the leader, so the learner checks this.
         let isAhead = (durable.historyEpoch, durable.persisted) > (vote.peerEpoch, vote.zxid)
         if request == .snapshot, isAhead { request = .snapshotWithoutPromise }
-        synchronization?.request = request
+        synchronization.request = request
         let epoch = Int32(truncatingIfNeeded: currentEpoch)
         let promise: LearnerMessage =
             switch request {
@@ -158,7 +157,7 @@ extension Learner {
 
     mutating func acknowledgeHistory(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
         stage = .synchronized
-        synchronization?.acknowledgedAt = now
+        synchronization.acknowledgedAt = now
         send(.ack(Zxid(epoch: epoch)), into: &effects)
     }
 
@@ -203,7 +202,7 @@ extension Learner {
         // once.
         let mayLag =
             durable.servedEpoch == epoch && Int64(end.epoch) == epoch
-            && synchronization?.failures ?? 0 < Self.attemptsAtLaggingLeader
+            && synchronization.failures < Self.attemptsAtLaggingLeader
         stepDown(mayLag ? .leaderLost : .committedMissing(conflict(durable, theirs: end)))
         return false
     }
@@ -214,22 +213,22 @@ extension Learner {
 
     /// Persists the leader's lineage and id before any of its history is written.
     private func join(_ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]) {
-        let summary = synchronization?.leaderSummary
+        let summary = synchronization.leaderSummary
         if summary == nil, durable.historyID == nil { return }
         durable.join(summary?.lineage ?? durable.lineage, history: summary?.history, into: &effects)
     }
 
     // MARK: Replacing the log
 
-    var isLinkPaused: Bool { synchronization?.heldBytes ?? 0 > settings.heldByteLimit }
+    var isLinkPaused: Bool { !isActive && synchronization.heldBytes > settings.heldByteLimit }
 
     private mutating func hold(_ message: LeaderMessage, into effects: inout [QuorumPeer.Effect]) {
         held.append(message)
         if isLinkPaused { return }
-        synchronization?.heldBytes += 2 * MemoryLayout<LeaderMessage>.stride
+        synchronization.heldBytes += 2 * MemoryLayout<LeaderMessage>.stride
         switch message {
         case .proposal(_, let bytes), .inform(_, let bytes):
-            synchronization?.heldBytes += bytes.readableBytes
+            synchronization.heldBytes += bytes.readableBytes
         default: break
         }
         if isLinkPaused { effects.append(.readLeader(false, link)) }
@@ -241,7 +240,7 @@ extension Learner {
         guard stage == .receivingSnapshot else { return }
         stage = .installingSnapshot
         covered = zxid
-        let leaderSummary = synchronization?.leaderSummary
+        let leaderSummary = synchronization.leaderSummary
         // The old lineage does not apply to another leader's snapshot.
         durable.join(
             leaderSummary?.lineage ?? Lineage(), history: leaderSummary?.history, into: &effects)
@@ -254,8 +253,8 @@ extension Learner {
     ) {
         precondition(stage == .truncating || stage == .installingSnapshot, "it was replaced")
         if isLinkPaused { effects.append(.readLeader(true, link)) }
-        synchronization?.heldBytes = 0
-        durable.learn(committed: synchronization?.leaderSummary?.committed ?? .zero)
+        synchronization.heldBytes = 0
+        durable.learn(committed: synchronization.leaderSummary?.committed ?? .zero)
         stage = .synchronizing
         committed = durable.appended
         receiveHeld(at: now, &durable, into: &effects)
@@ -299,14 +298,10 @@ extension Learner {
             stage = .persisting(durable.appended)
             logPersisted(at: now, &durable, into: &effects)
         case .upToDate:
-            guard stage == .synchronized, let acknowledgedAt = synchronization?.acknowledgedAt
-            else {
-                refuse(message)
-                return
-            }
+            guard stage == .synchronized else { return refuse(message) }
             // UPTODATE may have been queued for longer than `syncLimit`, in which case the data
             // before it is equally stale.
-            if acknowledgedAt.adding(milliseconds: settings.syncTime) < now {
+            if synchronization.acknowledgedAt.adding(milliseconds: settings.syncTime) < now {
                 return stepDown(.leaderSilent)
             }
             serve(at: now, &durable, into: &effects)
@@ -361,7 +356,7 @@ extension Learner {
         durable.hasEstablished(epoch)
         joinMembers(&durable, into: &effects)
         if stepDownReason != nil { return }
-        let acknowledgedAt = synchronization?.acknowledgedAt ?? now
+        let acknowledgedAt = synchronization.acknowledgedAt
         (stage, dial, synchronization, service) = (.active, nil, nil, Service())
         (nextHeartbeat, nextBatch) = (nil, nil)
         send(.ack(Zxid(epoch: epoch)), into: &effects)
@@ -373,8 +368,8 @@ extension Learner {
         if let role { effects.append(.changed(role)) }
         if settings.usesObserverMasters, !isObserver {
             let last = isWhole ? max(durable.applied, Zxid(epoch: epoch)) : durable.applied
-            service?.observerMaster = ObserverMaster(settings, epoch: epoch, last: last)
-            service?.observerMaster?.logsMoves = capabilities.logsMoves
+            observerMaster = ObserverMaster(settings, epoch: epoch, last: last)
+            observerMaster?.logsMoves = capabilities.logsMoves
             effects.append(.listen)
         }
         // UPTODATE is the reply to the ACK of NEWLEADER, so it counts as an echo of that ACK.
@@ -392,9 +387,9 @@ extension Learner {
     ) {
         guard let text else { return }
         if text != durable.membership.committed.text {
-            synchronization?.configuration = try? EnsembleConfiguration(received: text)
+            synchronization.configuration = try? EnsembleConfiguration(received: text)
         }
-        durable.agree(on: synchronization?.configuration, into: &effects)
+        durable.agree(on: synchronization.configuration, into: &effects)
     }
 
     /// Commits the configuration from NEWLEADER, now that a quorum has the history. If it is still
@@ -402,7 +397,7 @@ extension Learner {
     private mutating func joinMembers(
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
-        if let next = synchronization?.configuration,
+        if let next = synchronization.configuration,
             next.version <= max(durable.committed, committed)
         {
             durable.activate(next, into: &effects)

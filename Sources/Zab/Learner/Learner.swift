@@ -51,12 +51,17 @@ struct Learner: Sendable {
     /// Constant, because a change of role needs a new connection.
     let isObserver: Bool
     var stage = Stage.connecting
+    // swift-format-ignore: NeverUseImplicitlyUnwrappedOptionals
+    /// Nil once this learner serves. Using the state of a wrong stage traps.
+    var dial: Dial!
+    // swift-format-ignore: NeverUseImplicitlyUnwrappedOptionals
     /// Nil once this learner serves.
-    var dial: Dial?
-    /// Nil once this learner serves.
-    var synchronization: Synchronization?
+    var synchronization: Synchronization!
+    // swift-format-ignore: NeverUseImplicitlyUnwrappedOptionals
     /// Nil until this learner serves.
-    var service: Service?
+    var service: Service!
+    /// Nil unless this is a follower that serves observers.
+    var observerMaster: ObserverMaster?
     private(set) var link: LinkID
     /// What the server at the other end of the link can do.
     var capabilities = PeerCapabilities.apache
@@ -118,7 +123,7 @@ struct Learner: Sendable {
             silenceDeadline = min(silenceDeadline, now.adding(milliseconds: startupLimit))
         }
         if delay > 0 {
-            dial?.retryAt = now.adding(milliseconds: delay)
+            dial.retryAt = now.adding(milliseconds: delay)
         } else {
             connect(into: &effects)
         }
@@ -134,7 +139,7 @@ struct Learner: Sendable {
 
     var deadline: Instant {
         let other = dial?.retryAt ?? nextBatch ?? nextHeartbeat ?? silenceDeadline
-        return min(silenceDeadline, other, service?.observerMaster?.deadline ?? other)
+        return min(silenceDeadline, other, observerMaster?.deadline ?? other)
     }
 
     mutating func stepDown(_ reason: QuorumPeer.StepDownReason) {
@@ -148,11 +153,9 @@ struct Learner: Sendable {
     // MARK: Connection
 
     private mutating func connect(into effects: inout [QuorumPeer.Effect]) {
-        guard let masters = dial?.masters else {
-            preconditionFailure("a serving learner does not reconnect")
-        }
-        dial?.attempts += 1
-        dial?.retryAt = nil
+        let masters = dial.masters
+        dial.attempts += 1
+        dial.retryAt = nil
         link = LinkID(link.rawValue + 1)
         let turn = UInt64(bitPattern: settings.server.rawValue) &+ link.rawValue
         effects.append(.connect(to: masters[Int(turn % UInt64(masters.count))], link))
@@ -162,7 +165,7 @@ struct Learner: Sendable {
         at now: Instant, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        guard stage == .connecting, dial?.retryAt == nil else { return }
+        guard stage == .connecting, dial.retryAt == nil else { return }
         stage = .introduced
         var summary = durable.summary
         summary.holdsClients = now < durable.holdsClientsUntil
@@ -184,7 +187,7 @@ struct Learner: Sendable {
         guard stage == .connecting, let dial, dial.deadline > now,
             dial.isLeaderReachable || dial.attempts < settings.leaderConnectAttempts
         else { return stepDown(.leaderLost) }
-        self.dial?.retryAt = now.adding(milliseconds: settings.leaderConnectDelay)
+        self.dial.retryAt = now.adding(milliseconds: settings.leaderConnectDelay)
     }
 
     mutating func receiveVote(
@@ -224,7 +227,7 @@ struct Learner: Sendable {
         guard isActive, let oldest = pending.first else { return false }
         // The leader's echo is queued behind any COMMIT sent before it. Counting only proposals
         // older than the last echo keeps a slow link from looking like a stalled leader.
-        let echoed = timeline.position(settings.pingInterval, before: service?.echoedAt ?? now)
+        let echoed = timeline.position(settings.pingInterval, before: service.echoedAt ?? now)
         return oldest
             <= min(durable.persisted, echoed, timeline.position(leaderTimeout, before: now))
     }
@@ -240,11 +243,11 @@ struct Learner: Sendable {
 
     /// Reconnects to the same leader as a learner without a log, to force a snapshot.
     mutating func askForSnapshot(into effects: inout [QuorumPeer.Effect]) {
-        guard synchronization?.request != .snapshotWithoutPromise else {
+        guard synchronization.request != .snapshotWithoutPromise else {
             stepDown(.historyRefused)
             return
         }
-        synchronization?.request = .snapshotWithoutPromise
+        synchronization.request = .snapshotWithoutPromise
         reconnect(into: &effects)
     }
 
@@ -268,7 +271,7 @@ struct Learner: Sendable {
         }
         // A leader that is not read is not silent, and no election could begin before the disk is done.
         if isLinkPaused { renewSilenceDeadline(at: now) }
-        service?.observerMaster?.deadlinePassed(at: now, into: &effects)
+        observerMaster?.deadlinePassed(at: now, into: &effects)
         if let retryAt = dial?.retryAt, retryAt <= min(now, silenceDeadline) {
             connect(into: &effects)
         } else if silenceDeadline <= now {
@@ -279,14 +282,14 @@ struct Learner: Sendable {
                 send(.catchingUp(progress: progress), into: &effects)
                 // An established leader already serves this learner. If echoes began only with
                 // UPTODATE, the link's backlog would count twice as lag.
-                let committed = synchronization?.leaderSummary?.committed ?? .zero
+                let committed = synchronization.leaderSummary?.committed ?? .zero
                 if stage == .synchronized, committed >= Zxid(epoch: epoch) {
                     send(.echo(now.milliseconds), into: &effects)
                 }
             } else if settings.applies(.lagReports) {
                 // The leader's pings may be far back in a backlog, so report the sessions unasked.
                 answerPing(max(lastPing.zxid, durable.appended), at: now, into: &effects)
-                let age = now.milliseconds - (service?.heardAt ?? now).milliseconds
+                let age = now.milliseconds - (service.heardAt ?? now).milliseconds
                 effects.append(.lagging(milliseconds: age + settings.pingInterval))
             }
         }
@@ -294,7 +297,7 @@ struct Learner: Sendable {
 
     mutating func progressed(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
         guard let progress = synchronization?.catchUp.progress else { return }
-        synchronization?.catchUp.advance(to: progress + 1, of: nil, at: now, into: &effects)
+        synchronization.catchUp.advance(to: progress + 1, of: nil, at: now, into: &effects)
     }
 
     /// Counts the leader as alive while one of its messages is still arriving. New pings may be
@@ -313,7 +316,7 @@ struct Learner: Sendable {
     {
         lastPing = (zxid, now)
         effects.append(.answerPing(zxid, link))
-        if service?.echoedAt != nil { send(.echo(now.milliseconds), into: &effects) }
+        if service.echoedAt != nil { send(.echo(now.milliseconds), into: &effects) }
     }
 
     /// Records an echo from the leader. Only an echo proves that the link works now: pings keep
@@ -321,24 +324,24 @@ struct Learner: Sendable {
     /// failed in the other direction.
     mutating func echoed(_ time: Instant, at now: Instant) {
         guard capabilities.hasHeartbeats, settings.applies(.lagLimit) else { return }
-        let sent = max(min(time, now), service?.echoedAt ?? time)
-        service?.echoedAt = sent
+        let sent = max(min(time, now), service.echoedAt ?? time)
+        service.echoedAt = sent
         wasHeard(time, at: now)
     }
 
     private mutating func wasHeard(_ time: Instant, at now: Instant) {
         guard let leaderTimeout = capabilities.leaderTimeout else { return }
-        let sent = max(min(time, now), service?.heardAt ?? time)
-        service?.heardAt = sent
-        service?.observerMaster?.heardAt = sent
+        let sent = max(min(time, now), service.heardAt ?? time)
+        service.heardAt = sent
+        observerMaster?.heardAt = sent
         nextHeartbeat = max(now, sent.adding(milliseconds: leaderTimeout))
     }
 
     /// Reports a digest mismatch to the leader, which decides whose tree is wrong.
     mutating func reportMismatch(into effects: inout [QuorumPeer.Effect]) {
-        guard service?.hasMismatch == false else { return }
-        service?.hasMismatch = true
-        service?.observerMaster?.hasMismatch = true
+        guard isActive, !service.hasMismatch else { return }
+        service.hasMismatch = true
+        observerMaster?.hasMismatch = true
         if capabilities.hasHeartbeats { send(.digestMismatch, into: &effects) }
     }
 
