@@ -57,6 +57,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     private var nextContact = Instant(milliseconds: 0)
     /// The last role that served; nil if its leader did not log moves, or connections are not held.
     package private(set) var lastService: LastService?
+    /// An existential forces the compiler to pass a peer by address, instead of copying it.
+    private let isHandedOnByAddress: any Sendable = true
 
     /// The longest time, in milliseconds, that a learner can stay connected without catching up.
     package var maximumLearnerLag: Int64 {

@@ -3,7 +3,8 @@ package struct Agenda<Item> {
     private struct Slot {
         let time: Int64
         let number: Int
-        let item: Item
+        /// The index in `items`.
+        let place: Int
 
         func isBefore(_ other: Slot) -> Bool {
             time != other.time ? time < other.time : number < other.number
@@ -11,6 +12,9 @@ package struct Agenda<Item> {
     }
 
     private var heap: [Slot] = []
+    /// The items stay outside the heap, since moving one is costly.
+    private var items: [Item?] = []
+    private var freePlaces: [Int] = []
     private var count = 0
 
     package init() {}
@@ -19,7 +23,9 @@ package struct Agenda<Item> {
 
     package mutating func add(_ item: Item, at time: Int64) {
         count += 1
-        heap.append(Slot(time: time, number: count, item: item))
+        let place = freePlaces.popLast() ?? items.count
+        if place == items.count { items.append(item) } else { items[place] = item }
+        heap.append(Slot(time: time, number: count, place: place))
         var child = heap.count - 1
         while child > 0 {
             let parent = (child - 1) / 2
@@ -30,13 +36,14 @@ package struct Agenda<Item> {
     }
 
     package mutating func next() -> (time: Int64, item: Item)? {
-        guard let first = heap.first else { return nil }
+        guard let first = heap.first, let item = items[first.place].take() else { return nil }
+        freePlaces.append(first.place)
         let last = heap.removeLast()
         if !heap.isEmpty {
             heap[0] = last
             sink()
         }
-        return (first.time, first.item)
+        return (first.time, item)
     }
 
     private mutating func sink() {
