@@ -59,6 +59,7 @@ struct TreeLoaderTests {
                 return nil
             }
         }
+        tree.finishLoading(zxid: .zero)
         return describe(tree)
     }
 
@@ -74,6 +75,7 @@ struct TreeLoaderTests {
             if let flaw { return (nil, flaw) }
         }
         if let flaw = loader.finish(&tree) { return (nil, flaw) }
+        tree.finishLoading(zxid: .zero)
         if isWellFormed { tree.checkInvariants() }
         return (describe(tree), nil)
     }

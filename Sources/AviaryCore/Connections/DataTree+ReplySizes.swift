@@ -35,7 +35,9 @@ extension DataTree {
         if code == .getData { return Self.smallReplyBytes + length }
         let details =
             code == .listWithStatAndData ? ListRequest.Details(stats: true, data: true) : nil
-        let childBytes = first == .none ? 0 : listedByteCount(of: first, details)
+        let childBytes =
+            first == .none
+            ? 0 : listedByteCount(of: nodes.read(first) { $0.previousSibling }, details)
         return Self.smallReplyBytes + count * childBytes
     }
 

@@ -3,7 +3,7 @@ import NIOCore
 
 /// Access to a node's individual children, for requests that filter or remove them.
 extension DataTree {
-    /// The ids of a node's children, in no particular order. O(children).
+    /// The ids of a node's children, oldest first. O(children).
     func children(of parent: NodeID) -> [NodeID] {
         var children: [NodeID] = []
         children.reserveCapacity(Int(nodes.read(parent) { $0.numChildren }))

@@ -32,7 +32,7 @@ extension DataTree {
         } else {
             _ = applyPart(header, header.type, txn, firing: &events)
         }
-        if header.zxid > lastProcessedZxid { lastProcessedZxid = header.zxid }
+        finishTransaction(header.zxid)
     }
 
     /// Applies a transaction directly from its encoded form, without copying paths and data into
@@ -45,7 +45,7 @@ extension DataTree {
         firing events: inout WatchEvents
     ) throws(WireError) -> OperationResult {
         let result = try applyRecord(header, header.type, from: &reader, &prepared, firing: &events)
-        if header.zxid > lastProcessedZxid { lastProcessedZxid = header.zxid }
+        finishTransaction(header.zxid)
         return result
     }
 
@@ -70,8 +70,14 @@ extension DataTree {
                     try applyRecord(header, part.type, from: &inner, &prepared, firing: &events))
             }
         }
-        if header.zxid > lastProcessedZxid { lastProcessedZxid = header.zxid }
+        finishTransaction(header.zxid)
         return results
+    }
+
+    @inline(__always)
+    private mutating func finishTransaction(_ zxid: Zxid) {
+        if zxid > lastProcessedZxid { lastProcessedZxid = zxid }
+        if childOrder.isDue(at: zxid) { childOrder.restore(in: &nodes, &listings) }
     }
 
     /// Parses a record and throws whatever `applyRecord` would, so that a multi is never partly
@@ -323,11 +329,17 @@ extension DataTree {
     ) {
         let (first, numChildren) =
             parent == .none ? (.none, 0) : nodes.read(parent) { ($0.firstChild, $0.numChildren) }
+        let last = first == .none ? first : nodes.read(first) { $0.previousSibling }
         let id = storeNode(
-            path: path, parent: parent, before: first, data: data, acl: acls.use(acl), stat: stat,
+            path: path, parent: parent, after: last, data: data, acl: acls.use(acl), stat: stat,
             content: known ?? NodeDigest.content(path: path, data: data))
         guard let parentLength = path.parentLength else { return }
-        changeDescendants(from: nodes[parent].changeChildren(by: 1, first: id), by: 1)
+        let head = first == .none ? id : first
+        nodes[head].previousSibling = id
+        if last != .none, !nodes.isOrdered(id, after: last) {
+            childOrder.note(stat.czxid...nodes.read(last) { $0.czxid }, of: parent)
+        }
+        changeDescendants(from: nodes[parent].changeChildren(by: 1, first: head), by: 1)
         index.insert(hash: hash, id.rawValue)
         parentPaths.offer(
             path.extracting(first: parentLength), of: parent, numChildren: numChildren + 1)
@@ -336,11 +348,12 @@ extension DataTree {
         }
     }
 
-    /// Adds a node to the table and the totals. The caller updates its ancestors and the index.
+    /// Adds a node to the table and the totals. The caller updates its ancestors, its first sibling
+    /// and the index.
     ///
-    /// - Parameter sibling: the parent's first child so far.
+    /// - Parameter sibling: the parent's last child so far.
     mutating func storeNode(
-        path: RawSpan, parent: NodeID, before sibling: NodeID, data: RawSpan?, acl: ACLTable.ID,
+        path: RawSpan, parent: NodeID, after sibling: NodeID, data: RawSpan?, acl: ACLTable.ID,
         stat: StatPersisted, content: CRC32
     ) -> NodeID {
         let nameStart = (path.parentLength ?? -1) + 1
@@ -348,10 +361,10 @@ extension DataTree {
         var node = Znode(
             name: path.extracting(droppingFirst: nameStart), data: data, stat: stat, acl: acl,
             parent: parent, isCounted: isCounted, content: content)
-        node.nextSibling = sibling
+        node.previousSibling = sibling
         let id = nodes.insert(consume node)
         precondition(path.isEmpty == (id == .root), "only the first node is the root")
-        if sibling != .none { nodes[sibling].previousSibling = id }
+        if sibling != .none { nodes[sibling].nextSibling = id }
         if let owner = stat.owner.session(extendedTypes: extendedTypes) {
             nodes[id].ownerIndex = ephemerals[owner, default: []].appendReturningIndex(id)
             ephemeralCount += 1
@@ -429,12 +442,19 @@ extension DataTree {
         let (parent, previous, next) = nodes.read(id) {
             ($0.parent, $0.previousSibling, $0.nextSibling)
         }
-        if previous != .none { nodes[previous].nextSibling = next }
-        if next != .none { nodes[next].previousSibling = previous }
-        let first = previous == .none ? next : nodes.read(parent) { $0.firstChild }
+        var first = nodes.read(parent) { $0.firstChild }
+        if id == first { first = next } else { nodes[previous].nextSibling = next }
         changeDescendants(from: nodes[parent].changeChildren(by: -1, first: first), by: -1)
-        if first == .none { parentPaths.remove(parent) }
-        if !listings.isEmpty { listings.removeChild(name, from: parent, isLast: first == .none) }
+        if first == .none {
+            parentPaths.remove(parent)
+            childOrder.forget(parent)
+            if !listings.isEmpty { listings.discard(of: parent) }
+        } else {
+            nodes[next == .none ? first : next].previousSibling = previous
+            if !listings.isEmpty {
+                listings.removeChild(name, from: parent, isNewest: next == .none)
+            }
+        }
     }
 
     private mutating func changeDescendants(from parent: NodeID, by change: Int32) {

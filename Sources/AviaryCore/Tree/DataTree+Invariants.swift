@@ -73,12 +73,21 @@ extension DataTree {
         var child = nodes[id].firstChild
         while child != .none {
             precondition(nodes[child].parent == id, "a child knows its parent")
-            precondition(nodes[child].previousSibling == previous, "sibling links are consistent")
+            if previous != .none {
+                precondition(
+                    nodes[child].previousSibling == previous, "sibling links are consistent")
+                precondition(
+                    !childOrder.isSorted || nodes.isOrdered(child, after: previous),
+                    "children are sorted")
+            }
             number += 1
             descendants += 1 + nodes[child].descendantCount
             previous = child
             child = nodes[child].nextSibling
         }
+        precondition(
+            number == 0 || nodes[nodes[id].firstChild].previousSibling == previous,
+            "the first child knows the last")
         precondition(nodes[id].numChildren == number, "children are counted")
         precondition(nodes[id].descendantCount == descendants, "descendants are counted")
     }

@@ -25,6 +25,7 @@ package struct DataTree: ~Copyable, Sendable {
     var quotas: QuotaTable
     var parentPaths = ParentPaths()
     var listings = ListingCache()
+    var childOrder = ChildOrder()
     /// Write traffic since this server started.
     package internal(set) var writes = NamespaceTraffic()
     /// The timeouts, in milliseconds, of the sessions that are open as of `lastProcessedZxid`.
@@ -64,6 +65,7 @@ package struct DataTree: ~Copyable, Sendable {
         }
         load(
             path: ReservedPath.config.bytes, data: [], acl: ACL.readableByAll, stat: configStat)
+        childOrder.restore(in: &nodes, &listings)
     }
 
     /// A snapshot of the tree, taken in O(1): the node table is copy-on-write, chunk by chunk.
@@ -143,7 +145,7 @@ package struct DataTree: ~Copyable, Sendable {
         }
     }
 
-    /// The names of the children as a vector, in no particular order. O(children).
+    /// The names of the children as a vector, oldest first. O(children).
     package func writeChildren(of id: NodeID, to reply: inout ByteBuffer) {
         let (count, first) = nodes.read(id) { ($0.numChildren, $0.firstChild) }
         reply.writeInteger(count)
@@ -236,6 +238,7 @@ package struct DataTree: ~Copyable, Sendable {
 
     /// Call once, after all nodes and sessions of a snapshot have been loaded.
     package mutating func finishLoading(zxid: Zxid) {
+        childOrder.restore(in: &nodes, &listings)
         lastProcessedZxid = zxid
     }
 }

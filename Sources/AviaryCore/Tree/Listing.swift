@@ -1,11 +1,12 @@
 import AviaryWire
 import NIOCore
 
-/// The names of a node's children, encoded as in a reply: newest first, each with a length prefix.
+/// The names of a node's children, encoded as in a reply: oldest first, each with a length prefix.
 struct Listing: Sendable {
-    /// The names are at the end, with room for new ones before them.
+    /// The names are in `start..<end`, with room for new ones behind them.
     private var storage: [UInt8]
-    private var start: Int
+    private var start = 0
+    private var end: Int
     /// The bytes that deletes have searched and moved since the listing was last used.
     private var searchedBytes = 0
 
@@ -14,11 +15,12 @@ struct Listing: Sendable {
 
     /// - Parameter headroom: the free bytes that are needed now.
     init(_ names: RawSpan, headroom: Int = 0) {
-        start = headroom + Self.byteCount(for: names) - names.byteCount
+        let capacity = headroom + Self.byteCount(for: names)
+        end = names.byteCount
         storage = []
-        storage.reserveCapacity(start + names.byteCount)
-        storage.append(contentsOf: repeatElement(0, count: start))
+        storage.reserveCapacity(capacity)
         storage.append(names)
+        storage.append(contentsOf: repeatElement(0, count: capacity - end))
     }
 
     /// The size of a new listing of these names.
@@ -28,24 +30,24 @@ struct Listing: Sendable {
 
     /// False once the listing is mostly empty, or has cost more to patch than its next use saves.
     var isWorthKeeping: Bool {
-        start <= storage.count / 2 && searchedBytes <= Self.maximumSearches * storage.count
+        end - start >= storage.count / 2 && searchedBytes <= Self.maximumSearches * storage.count
     }
 
     func write(to reply: inout ByteBuffer) {
         let all = storage.raw
-        reply.writeBytes(all.extracting(droppingFirst: start))
+        reply.writeBytes(all.extracting(start..<end))
     }
 
     mutating func noteUse() { searchedBytes = 0 }
 
-    mutating func prepend(_ name: RawSpan) {
+    mutating func append(_ name: RawSpan) {
         let size = JuteFields.byteCount(of: name)
-        if size > start {
+        if end + size > storage.count {
             let old = storage
-            self = Listing(old.raw.extracting(droppingFirst: start), headroom: size)
+            self = Listing(old.raw.extracting(start..<end), headroom: size)
         }
-        start -= size
-        let offset = start
+        let offset = end
+        end += size
         unsafe storage.withUnsafeMutableBytes { all in
             unsafe all.storeBytes(
                 of: Int32(name.byteCount).bigEndian, toByteOffset: offset, as: Int32.self)
@@ -54,17 +56,21 @@ struct Listing: Sendable {
         }
     }
 
-    /// Removes a name. O(names added after it).
+    /// Removes a name. O(1) for the newest, and otherwise O(names added before it).
     ///
     /// - Precondition: the name is listed.
-    mutating func remove(_ name: RawSpan) {
-        let newer = start..<offset(of: name)
+    mutating func remove(_ name: RawSpan, isNewest: Bool) {
+        if isNewest {
+            end -= JuteFields.byteCount(of: name)
+            return
+        }
+        let older = start..<offset(of: name)
         start += JuteFields.byteCount(of: name)
-        searchedBytes += newer.count
+        searchedBytes += older.count
         let offset = start
         unsafe storage.withUnsafeMutableBytes { all in
             let place = unsafe UnsafeMutableRawBufferPointer(rebasing: all[offset...])
-            unsafe place.copyMemory(from: UnsafeRawBufferPointer(rebasing: all[newer]))
+            unsafe place.copyMemory(from: UnsafeRawBufferPointer(rebasing: all[older]))
         }
     }
 

@@ -62,15 +62,19 @@ struct ListingCache: Sendable {
     mutating func addChild(_ name: RawSpan, to parent: NodeID) {
         guard let place = place(of: parent) else { return }
         byteCount -= entries[place].byteCount
-        entries[place].listing?.prepend(name)
+        entries[place].listing?.append(name)
         byteCount += entries[place].byteCount
     }
 
-    /// - Parameter isLast: the parent has no other child, so its id may soon be reused.
-    mutating func removeChild(_ name: RawSpan, from parent: NodeID, isLast: Bool) {
+    mutating func removeChild(_ name: RawSpan, from parent: NodeID, isNewest: Bool) {
         guard let place = place(of: parent) else { return }
-        entries[place].listing?.remove(name)
-        if isLast || entries[place].listing?.isWorthKeeping == false { remove(at: place) }
+        entries[place].listing?.remove(name, isNewest: isNewest)
+        if entries[place].listing?.isWorthKeeping == false { remove(at: place) }
+    }
+
+    /// Call when a parent's children are reordered, or it has none left and its id may be reused.
+    mutating func discard(of parent: NodeID) {
+        if let place = place(of: parent) { remove(at: place) }
     }
 
     mutating func shrink(to limitBytes: Int) {

@@ -17,7 +17,10 @@ package struct TreeLoader: Sendable {
         let id: NodeID
         let pathLength: Int
         var firstChild = NodeID.none
+        var lastChild = NodeID.none
         var numChildren: Int32 = 0
+        /// Snapshots of Apache and of earlier releases have children in other orders.
+        var isSorted = true
     }
 
     private let refusesDuplicates: Bool
@@ -84,14 +87,18 @@ package struct TreeLoader: Sendable {
     ) {
         let parent = ancestors.last ?? Ancestor(id: .none, pathLength: 0)
         let id = tree.storeNode(
-            path: path, parent: parent.id, before: parent.firstChild, data: data, acl: acl,
+            path: path, parent: parent.id, after: parent.lastChild, data: data, acl: acl,
             stat: stat, content: NodeDigest.content(path: path, data: data))
         if id != .root {
             hashes.append(tree.hasher.hash(path))
             precondition(Int(id.rawValue) == hashes.count, "the tree was empty")
+            let isFirst = parent.numChildren == 0
             ancestors[ancestors.count - 1] = Ancestor(
-                id: parent.id, pathLength: parent.pathLength, firstChild: id,
-                numChildren: parent.numChildren + 1)
+                id: parent.id, pathLength: parent.pathLength,
+                firstChild: isFirst ? id : parent.firstChild, lastChild: id,
+                numChildren: parent.numChildren + 1,
+                isSorted: isFirst
+                    || parent.isSorted && tree.nodes.isOrdered(id, after: parent.lastChild))
         }
         previous.replace(
             from: parent.pathLength, with: path.extracting(droppingFirst: parent.pathLength))
@@ -105,6 +112,8 @@ package struct TreeLoader: Sendable {
         let descendants = Int32(tree.nodeCount - Int(node.id.rawValue) - 1)
         tree.nodes[node.id].setChildren(
             first: node.firstChild, count: node.numChildren, descendants: descendants)
+        tree.nodes[node.firstChild].previousSibling = node.lastChild
+        if !node.isSorted { tree.nodes.sortChildren(of: node.id, from: Zxid(.min)) }
         tree.parentPaths.offer(
             previous.path.extracting(first: node.pathLength), of: node.id,
             numChildren: node.numChildren)

@@ -33,7 +33,7 @@ struct Znode: Sendable {
         var ownerIndex: UInt32 = 0
     }
 
-    private var czxid: Zxid
+    private(set) var czxid: Zxid
     private var mzxid: Zxid
     private var ctime: Int64
     private var mtime: Int64
@@ -47,6 +47,7 @@ struct Znode: Sendable {
     var acl: ACLTable.ID
     var parent: NodeID
     var nextSibling = NodeID.none
+    /// For the first child, this is the last one.
     var previousSibling = NodeID.none
 
     init(

@@ -64,16 +64,19 @@ struct TreeModel {
         versions[path]?.last { $0.zxid <= zxid }?.node
     }
 
+    /// In the order in which every member must list them.
     func children(of path: Path, at zxid: Zxid) -> [[UInt8]] {
-        var names: [[UInt8]] = []
+        var creations: [ChildChange] = []
         for change in children[path] ?? [] where change.zxid <= zxid {
             if change.isThere {
-                names.append(change.name)
-            } else if let index = names.lastIndex(of: change.name) {
-                names.remove(at: index)
+                creations.append(change)
+            } else if let index = creations.lastIndex(where: { $0.name == change.name }) {
+                creations.remove(at: index)
             }
         }
-        return names.sorted { $0.lexicographicallyPrecedes($1) }
+        return creations.sorted {
+            $0.zxid == $1.zxid ? $0.name.lexicographicallyPrecedes($1.name) : $0.zxid < $1.zxid
+        }.map(\.name)
     }
 
     /// The first change of a node after a zxid.

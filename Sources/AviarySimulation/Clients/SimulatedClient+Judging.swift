@@ -146,7 +146,6 @@ extension SimulatedClient {
             for _ in 0..<(try reader.readCount(elementSize: 4) ?? 0) {
                 names.append(try reader.readBuffer() ?? [])
             }
-            names.sort { $0.lexicographicallyPrecedes($1) }
             if names != model.children(of: path, at: zxid) {
                 misread("children of \(path)", zxid, simulator)
             }

@@ -97,7 +97,7 @@ extension SimulatedClient {
             return
         }
         let list = try ListReply(from: &reader)
-        guard list.names.sorted().map(\.bytes) == model.children(of: path, at: zxid),
+        guard list.names.map(\.bytes) == model.children(of: path, at: zxid),
             list.stats.count == list.names.count, list.data.count == list.names.count
         else { return misread("children of \(path)", zxid, simulator) }
         for (index, name) in list.names.enumerated() {

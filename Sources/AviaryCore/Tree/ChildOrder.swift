@@ -1,0 +1,133 @@
+import AviaryWire
+
+/// Children are listed by `czxid` and then by name, so members with the same tree give the same
+/// reply. A new child is appended, which is usually in order. This type remembers the parents for
+/// which it was not, until their children are sorted.
+struct ChildOrder: Sendable {
+    /// The lowest `czxid` that was appended out of order, by parent. Older children are sorted.
+    private var starts: [NodeID: Zxid] = [:]
+    /// The highest `czxid` that such a child was appended behind. A fuzzy snapshot has nodes of
+    /// later transactions, and sorting those again for each one before them would be quadratic.
+    private var due = Zxid.zero
+
+    var isSorted: Bool { starts.isEmpty }
+
+    func isDue(at zxid: Zxid) -> Bool { !isSorted && due <= zxid }
+
+    /// Notes that a parent's children from the start of `range` on are out of order.
+    mutating func note(_ range: ClosedRange<Zxid>, of parent: NodeID) {
+        if range.lowerBound < starts[parent] ?? Zxid(.max) { starts[parent] = range.lowerBound }
+        due = max(due, range.upperBound)
+    }
+
+    /// Call when a parent has lost its last child, since its id may be reused.
+    mutating func forget(_ parent: NodeID) {
+        if !isSorted { starts[parent] = nil }
+    }
+
+    mutating func restore(in nodes: inout NodeTable, _ listings: inout ListingCache) {
+        for (parent, start) in starts {
+            nodes.sortChildren(of: parent, from: start)
+            listings.discard(of: parent)
+        }
+        self = ChildOrder()
+    }
+}
+
+extension NodeTable {
+    private struct SortKey {
+        /// The `czxid`, or eight bytes of the name among nodes with the same `czxid`.
+        var value: Int64
+        let id: NodeID
+    }
+
+    /// Whether a node is listed after its sibling.
+    @inline(__always)
+    func isOrdered(_ id: NodeID, after sibling: NodeID) -> Bool {
+        let (own, other) = (read(id) { $0.czxid }, read(sibling) { $0.czxid })
+        return own == other ? !name(of: id, precedesThatOf: sibling) : own > other
+    }
+
+    private func name(of id: NodeID, precedesThatOf sibling: NodeID) -> Bool {
+        let (own, other) = (read(id) { $0.bytes }, read(sibling) { $0.bytes })
+        let (left, right) = (own.name, other.name)
+        var offset = 0
+        while offset < max(left.byteCount, right.byteCount) {
+            let (one, another) = (left.word(at: offset), right.word(at: offset))
+            if one != another { return one < another }
+            offset += 8
+        }
+        return false
+    }
+
+    /// Sorts the children at the end of a parent's list whose `czxid` is at least `start`.
+    mutating func sortChildren(of parent: NodeID, from start: Zxid) {
+        var first = read(parent) { $0.firstChild }
+        var keys: [SortKey] = []
+        var previous = read(first) { $0.previousSibling }
+        while previous != .none {
+            let (czxid, before) = read(previous) { ($0.czxid, $0.previousSibling) }
+            if czxid < start { break }
+            keys.append(SortKey(value: czxid.rawValue, id: previous))
+            previous = previous == first ? .none : before
+        }
+        keys.reverse()
+        sort(&keys)
+        for key in keys {
+            self[key.id].previousSibling = previous
+            if previous == .none { first = key.id } else { self[previous].nextSibling = key.id }
+            previous = key.id
+        }
+        self[previous].nextSibling = .none
+        self[first].previousSibling = previous
+        _ = self[parent].changeChildren(by: 0, first: first)
+    }
+
+    /// Sorts by `czxid`, and then each run of ties by the next word of the names. Comparing
+    /// integers is several times faster than following two nodes to their names.
+    private func sort(_ keys: inout [SortKey]) {
+        var runs = [(range: keys.indices, nameOffset: 0)]
+        while let (range, offset) = runs.popLast() {
+            unsafe keys.withUnsafeMutableBufferPointer { all in
+                var part = unsafe UnsafeMutableBufferPointer(rebasing: all[range])
+                unsafe part.sort { $0.value < $1.value }
+            }
+            var start = range.lowerBound
+            while start < range.upperBound {
+                var end = start + 1
+                while end < range.upperBound, keys[end].value == keys[start].value { end += 1 }
+                if end - start > 1, loadWords(at: offset, into: &keys, start..<end) {
+                    runs.append((start..<end, offset + 8))
+                }
+                start = end
+            }
+        }
+    }
+
+    /// - Returns: false if all the names end before `offset`.
+    private func loadWords(at offset: Int, into keys: inout [SortKey], _ range: Range<Int>) -> Bool
+    {
+        var hasMore = false
+        for index in range {
+            let bytes = read(keys[index].id) { $0.bytes }
+            keys[index].value = bytes.name.word(at: offset)
+            if bytes.nameLength > offset { hasMore = true }
+        }
+        return hasMore
+    }
+}
+
+extension RawSpan {
+    /// Eight bytes, padded with zeros, as a number that compares as they do.
+    @inline(__always)
+    fileprivate func word(at offset: Int) -> Int64 {
+        var word: Int64 = 0
+        if offset + 8 <= byteCount {
+            word = unsafe unsafeLoadUnaligned(fromByteOffset: offset, as: Int64.self).bigEndian
+        } else if offset < byteCount {
+            for index in offset..<byteCount { word = word &<< 8 | Int64(byte(at: index)) }
+            word &<<= Int64(8 * (offset + 8 - byteCount))
+        }
+        return word ^ .min
+    }
+}
