@@ -35,6 +35,7 @@ package struct QuorumSettings: Hashable, Sendable {
     /// Committed proposals kept for learners that lag. `commitLogCount`.
     package var historyLimit = 500
     /// The byte limit on those proposals. Whichever of the two limits is reached first applies.
+    /// It also limits how far a leader commits ahead of its own disk.
     package var historyByteLimit = 32 << 20
     /// `holdConnections`: whether clients stay connected through a change of leader.
     package var holdsConnections = true
@@ -96,7 +97,9 @@ package struct QuorumSettings: Hashable, Sendable {
         } ?? 0
     }
 
-    func applies(_ safeguard: Safeguard) -> Bool { !disabled.contains(safeguard) }
+    func applies(_ safeguard: Safeguard) -> Bool {
+        disabled.isEmpty || !disabled.contains(safeguard)
+    }
 }
 
 /// A rule of the protocol that `QuorumSettings.disabled` can turn off.

@@ -8,8 +8,8 @@ package struct FeedSource: Sendable {
     package let digest: UInt64
     /// No applied transaction is later than this.
     package let applied: Zxid
-    /// The log is committed and durable up to here. This is before `applied` only while the disk lags.
-    package let logged: Zxid
+    /// The log is committed and durable up to here. A member applies transactions before its own disk has them.
+    package var logged: Zxid
     /// Nil under an Apache leader.
     package let history: HistoryID?
     package let lineage: Lineage

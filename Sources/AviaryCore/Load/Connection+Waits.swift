@@ -58,7 +58,9 @@ extension Connection {
         -> Waits
     {
         let time = context.now.monotonicMilliseconds
-        let disk = context.load.syncs.wait(of: zxid, from: start, to: time)
+        // A write that has committed ahead of this member's disk has not waited for it.
+        let isAhead = zxid != Zxid(.max) && !context.load.syncs.isDurable(zxid)
+        let disk = isAhead ? 0 : context.load.syncs.wait(of: zxid, from: start, to: time)
         let earlier = flow.clock.admittedAt == start ? flow.clock.admitted : Waits()
         return earlier.adding(disk, for: .disk).adding(time - start - disk, for: .quorum)
     }

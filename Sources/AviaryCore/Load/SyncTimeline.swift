@@ -27,6 +27,8 @@ struct SyncTimeline: Sendable {
         busySince = zxid < appended ? time : nil
     }
 
+    func isDurable(_ zxid: Zxid) -> Bool { zxid <= persisted }
+
     /// How long a transaction has waited for the disk between two times. Only two syncs can delay
     /// it: its own, and the one that was running when it was appended.
     func wait(of zxid: Zxid, from start: Int64, to end: Int64) -> Int64 {

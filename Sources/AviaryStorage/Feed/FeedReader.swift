@@ -78,9 +78,7 @@ package struct FeedReader: Sendable {
             cursor = FeedCursor(source)
             return []
         }
-        guard cursor.zxid < source.logged else {
-            throw FeedError(.behind, "this member's disk lags behind the quorum")
-        }
+        guard cursor.zxid < source.logged else { throw Self.diskLags }
         let source = search?.source ?? source
         switch try Self.translatingErrors({ () throws(StorageError) in try scan(source, logs) }) {
         case .unfinished(let rest):
@@ -204,6 +202,8 @@ package struct FeedReader: Sendable {
     }
 
     // MARK: Errors
+
+    static let diskLags = FeedError(.behind, "this member's disk lags behind the quorum")
 
     private static func translatingErrors<Value>(
         _ body: () throws(StorageError) -> Value

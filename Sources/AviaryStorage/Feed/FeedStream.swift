@@ -31,6 +31,7 @@ package struct FeedStream: Sendable {
     private let batchBytes: Int
     private var stage: Stage
     private var servingSince: Int64?
+    private var logged = LoggedSource()
     /// When the next progress mark is due, in monotonic milliseconds.
     private var markDue: Int64
     private var hasBeenCurrent = false
@@ -66,8 +67,9 @@ package struct FeedStream: Sendable {
         case .needsTree: return true
         case .listing, .sendingSnapshot: return false
         case .following(let reader):
-            return hasBeenCurrent && source.servingSince == servingSince
-                && reader.isCurrent(with: source)
+            guard source.servingSince == servingSince else { return false }
+            let goal = logged.isWaiting(with: source) ? logged.latest?.source : source
+            return goal.map { hasBeenCurrent && reader.isCurrent(with: $0) } ?? true
         }
     }
 
@@ -104,9 +106,18 @@ package struct FeedStream: Sendable {
                 throw Self.noQuorum
             }
             servingSince = source.servingSince
-            let transactions = try reader.next(source, snapshots: snapshots, logs: logs)
+            try logged.advance(to: source, at: now)
+            guard let (goal, time) = logged.latest else {
+                if now.monotonicMilliseconds >= markDue {
+                    mark(reader.cursor, isCurrent: false, at: now)
+                }
+                break
+            }
+            let transactions = try reader.next(goal, snapshots: snapshots, logs: logs)
             stage = .following(reader)
-            add(transactions, reader.cursor, isCurrent: reader.isCurrent(with: source), at: now)
+            add(
+                transactions, reader.cursor, currentAt: reader.isCurrent(with: goal) ? time : nil,
+                at: now)
         }
         return lines.take()
     }
@@ -142,7 +153,8 @@ package struct FeedStream: Sendable {
     }
 
     private mutating func add(
-        _ transactions: [FeedReader.Transaction], _ cursor: FeedCursor, isCurrent: Bool, at now: Now
+        _ transactions: [FeedReader.Transaction], _ cursor: FeedCursor, currentAt time: Now?,
+        at now: Now
     ) {
         switch format {
         case .changes(let top):
@@ -156,8 +168,8 @@ package struct FeedStream: Sendable {
             lines.add(piece, as: "entries", cursor: cursor)
         case .backup: break
         }
-        reachedTime =
-            isCurrent ? now.wallMilliseconds : transactions.last?.entry.header.time ?? reachedTime
+        let isCurrent = time != nil
+        reachedTime = time?.wallMilliseconds ?? transactions.last?.entry.header.time ?? reachedTime
         if now.monotonicMilliseconds >= markDue || isCurrent && !hasBeenCurrent {
             mark(cursor, isCurrent: isCurrent, at: now)
         }

@@ -38,8 +38,6 @@ struct DurableState: Sendable {
     private var lostVoters: [ServerID]
     /// The last epoch in which this process has served.
     private(set) var servedEpoch: Int64?
-    /// Whether the disk is more than a heartbeat behind. If so, commits do not wait for the disk.
-    private var isDiskLagging = false
     private let leaderTimeout: Int64
     private let incarnation: UInt64
     private let logsMoves: Bool
@@ -137,28 +135,14 @@ struct DurableState: Sendable {
         return summary
     }
 
-    /// The highest zxid that may be applied once committed. Normally clients see only transactions
-    /// that are durable in this member's log; if its disk lags, durability on a quorum is enough.
-    var applicable: Zxid { isDiskLagging ? appended : persisted }
+    /// Whether the entries that wait for this member's disk fill the history's whole budget.
+    var isBacklogFull: Bool { applied > persisted && history.isFull(after: persisted) }
 
-    /// To be called when a learner begins to serve. The commits that arrived during synchronization
-    /// may be of any age, so a disk that lacks one counts as lagging until the next heartbeat.
-    /// Otherwise the first clients could read a stale tree.
-    mutating func beginServing(committed: Zxid, _ settings: QuorumSettings) {
-        isDiskLagging = persisted < committed && settings.applies(.diskBypass)
-    }
-
-    /// To be called at each heartbeat of a serving member.
-    ///
-    /// - Returns: false if the disk is more than `syncLimit` behind.
-    mutating func checkDisk(
-        against timeline: ZxidTimeline, _ settings: QuorumSettings, at now: Instant
-    ) -> Bool {
-        isDiskLagging =
-            persisted < timeline.position(settings.pingInterval / 2, before: now)
-            && settings.applies(.diskBypass)
-        return persisted >= timeline.position(settings.syncTime, before: now)
-            || !settings.applies(.lagLimit)
+    /// Whether the disk is more than `syncLimit` behind.
+    func hasStalled(against timeline: ZxidTimeline, _ settings: QuorumSettings, at now: Instant)
+        -> Bool
+    {
+        persisted < timeline.position(settings.syncTime, before: now) && settings.applies(.lagLimit)
     }
 
     private static func epoch(of zxid: Zxid) -> Int64 { zxid == .none ? 0 : Int64(zxid.epoch) }
@@ -329,7 +313,7 @@ struct DurableState: Sendable {
     }
 
     mutating func commit(upTo zxid: Zxid, into effects: inout [QuorumPeer.Effect]) {
-        precondition(zxid <= applicable || zxid.beginsEpoch, "only durable entries are applied")
+        precondition(zxid <= appended || zxid.beginsEpoch, "only appended entries are applied")
         applied = max(applied, zxid)
         committed = max(committed, zxid)
         // Entries trimmed from memory must be readable from the log.

@@ -25,6 +25,9 @@ package struct ProposalHistory: Sendable {
     package var count: Int { proposals.count }
     package var last: Zxid { proposals.last?.zxid ?? base }
 
+    /// Whether the history exceeds its byte limit, although it is trimmed up to this zxid.
+    func isFull(after zxid: Zxid) -> Bool { byteCount > byteLimit && base >= zxid }
+
     /// - Precondition: proposals are appended in zxid order.
     package mutating func append(_ proposal: Proposal) {
         precondition(proposal.zxid > last, "a history only grows at its end")

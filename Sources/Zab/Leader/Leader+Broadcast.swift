@@ -93,8 +93,8 @@ extension Leader {
         }
     }
 
-    /// Commits the proposals that a quorum has logged. They must be durable on this server too,
-    /// unless its disk lags.
+    /// Commits the proposals that a quorum has logged. This server's disk need not be among them, and
+    /// is waited for only while its backlog is full.
     ///
     /// An ACK counts only while its connection lasts: a learner that has reconnected may have been
     /// instructed to truncate what it had acknowledged.
@@ -102,7 +102,9 @@ extension Leader {
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         while successor == nil {
-            let reached = reached(durable)
+            let waitsForDisk = durable.isBacklogFull || !settings.applies(.diskBypass)
+            let reached = min(
+                loggedByQuorum(durable), waitsForDisk ? durable.persisted : durable.appended)
             guard reached > lastCommitted else { return }
             guard let next = durable.membership.proposed, next.version <= reached else {
                 return commit(upTo: reached, &durable, into: &effects)
@@ -114,7 +116,7 @@ extension Leader {
         }
     }
 
-    private func reached(_ durable: borrowing DurableState) -> Zxid {
+    func loggedByQuorum(_ durable: borrowing DurableState) -> Zxid {
         var progress = [
             LearnerProgress(server: settings.server, acknowledged: durable.persisted)
         ]
@@ -122,7 +124,7 @@ extension Leader {
             progress.append(
                 LearnerProgress(server: handler.server, acknowledged: handler.acknowledged))
         }
-        return min(durable.applicable, durable.membership.verifier.reached(by: progress))
+        return durable.membership.verifier.reached(by: progress)
     }
 
     private mutating func commit(

@@ -12,8 +12,8 @@ extension Leader {
         guard let nextPing, nextPing <= now else { return }
         self.nextPing = now.adding(milliseconds: settings.pingInterval)
         timeline.record(durable.appended, at: now, horizon: settings.lagLimit(isObserver: true))
-        guard durable.checkDisk(against: timeline, settings, at: now),
-            !isHoldingUpQuorum(durable, at: now)
+        guard !durable.hasStalled(against: timeline, settings, at: now),
+            !isHoldingUpQuorum(durable, at: now), !isHoldingUpCommits(durable, at: now)
         else { return stepDown(.diskStalled) }
         dropSilent(at: now, into: &effects)
         if isHandedOver() { return }
@@ -119,6 +119,14 @@ extension Leader {
         establishment?.holdsUpSince = since
         let isReplaceable = othersAreQuorum(servers { $0.phase >= goal }, durable)
         return since.adding(milliseconds: isReplaceable ? startupLimit / 3 : startupLimit) <= now
+    }
+
+    /// Whether a proposal that a quorum has logged has waited for this server's disk for `leaderTimeout`.
+    private func isHoldingUpCommits(_ durable: borrowing DurableState, at now: Instant) -> Bool {
+        isBroadcasting && durable.isBacklogFull
+            && lastCommitted
+                < min(
+                    loggedByQuorum(durable), timeline.position(settings.silenceLimit, before: now))
     }
 
     private func othersAreQuorum(_ servers: [ServerID], _ durable: borrowing DurableState) -> Bool {

@@ -33,8 +33,7 @@ extension Learner {
             applyCommitted(at: now, &durable, into: &effects)
         case .ping(let zxid):
             answerPing(zxid, at: now, into: &effects)
-            checkDisk(at: now, &durable)
-            applyCommitted(at: now, &durable, into: &effects)
+            checkDisk(at: now, durable)
             durable.noteCommitted(into: &effects)
         case .echo(let time): echoed(Instant(milliseconds: time), at: now)
         case .confirm(let round): send(.ping(Zxid(round: round), touched: []), into: &effects)
@@ -51,9 +50,9 @@ extension Learner {
     }
 
     /// Steps down if the disk has stalled.
-    private mutating func checkDisk(at now: Instant, _ durable: inout DurableState) {
+    private mutating func checkDisk(at now: Instant, _ durable: borrowing DurableState) {
         timeline.record(durable.appended, at: now, horizon: settings.syncTime)
-        if !durable.checkDisk(against: timeline, settings, at: now) { stepDown(.diskStalled) }
+        if durable.hasStalled(against: timeline, settings, at: now) { stepDown(.diskStalled) }
     }
 
     /// Continues after more of the log has become durable.
@@ -121,14 +120,14 @@ extension Learner {
         }
     }
 
-    /// Applies committed transactions once they are in this server's log, unless the disk lags. A
+    /// Applies committed transactions without waiting for this server's disk: a quorum has them. A
     /// backlog is applied one batch at a time, and pings are answered in between. Earlier epochs
     /// are applied at once, because this epoch begins in the same step.
     mutating func applyCommitted(
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         if nextBatch != nil { return }
-        var end = min(committed, durable.applicable)
+        var end = settings.applies(.diskBypass) ? committed : min(committed, durable.persisted)
         if durable.history.byteCount > settings.batchByteLimit, settings.applies(.commitBatches),
             let batchEnd = durable.history.endOfBatch(
                 after: max(durable.applied, Zxid(epoch: epoch)), upTo: end,

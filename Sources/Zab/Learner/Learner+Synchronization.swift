@@ -361,7 +361,6 @@ extension Learner {
         (nextHeartbeat, nextBatch) = (nil, nil)
         send(.ack(Zxid(epoch: epoch)), into: &effects)
         acknowledge(durable, into: &effects)
-        durable.beginServing(committed: committed, settings)
         applyCommitted(at: now, &durable, into: &effects)
         let isWhole = pending.first.map { Int64($0.epoch) >= epoch } ?? true
         if isWhole { effects.append(.startEpoch(Zxid(epoch: epoch))) }
