@@ -25,6 +25,8 @@ package struct ServerCore: ~Copyable, Sendable {
     /// Whether applied transactions are live traffic, and not the history replayed during
     /// synchronization.
     var isInStep = false
+    /// Whether this server's log cannot be written, or its sync hangs.
+    var isStorageStalled = false
     /// Reusable effect lists, one for each nested `drive`: a learner's request is proposed while
     /// the effect that delivers it is being executed.
     var spareEffects: [[QuorumPeer.Effect]] = []
@@ -142,8 +144,8 @@ package struct ServerCore: ~Copyable, Sendable {
             drive(.persisted(zxid))
         case .snapshotEnded:
             snapshotPolicy.ended()
-        case .storageStalled: sessions.pauseExpiry()
-        case .storageResumed: sessions.resumeExpiry(at: now)
+        case .storageStalled: isStorageStalled = true
+        case .storageResumed: isStorageStalled = false
         case .quorum(let event):
             expectHandOver(before: event)
             drive(event)
@@ -162,10 +164,12 @@ package struct ServerCore: ~Copyable, Sendable {
             if let readOnlyFrom, readOnlyFrom <= now.monotonicMilliseconds {
                 beginReadOnly()
             }
+            reviewExpiryPause()
             expireSessions()
             if isLeading { reap() }
             if isLeading { settleAudits() }
         }
+        reviewExpiryPause()
         if holder.stage == .settled, wasServing { resumeHeld() }
         if learnerWindows.waitingCount > 0 { takeWaitingRequests() }
     }

@@ -142,6 +142,15 @@ extension ServerCore {
         return expire(id)
     }
 
+    /// Suspends expiry while a stalled disk holds up commits, but not if a quorum commits without it.
+    @inline(__always)
+    mutating func reviewExpiryPause() {
+        let overdue = now.monotonicMilliseconds - settings.tickTimeMilliseconds / 2
+        let isStalled =
+            isStorageStalled && (voterCount == 1 || pipeline.waitingSince ?? .max <= overdue)
+        sessions.setExpiry(isPaused: isStalled, at: now)
+    }
+
     mutating func expireSessions() {
         guard let slice = sessions.takeExpired(in: database.tree, at: now) else { return }
         for id in slice { expire(id) }

@@ -22,6 +22,8 @@ struct WritePipeline: ~Copyable, Sendable {
 
     var count: Int { inFlight.count }
     var isEmpty: Bool { inFlight.isEmpty }
+    /// When the oldest uncommitted request arrived, in monotonic milliseconds.
+    var waitingSince: Int64? { inFlight.first?.caller.arrivedAt }
 
     /// - Parameter code: the kind of request to look for; nil for any.
     func hasRequest(of session: SessionID, _ code: OpCode? = nil) -> Bool {

@@ -363,9 +363,10 @@ struct SessionLifecycle: ~Copyable, Sendable {
 
     // MARK: Ending
 
-    mutating func pauseExpiry() { tracker.pause() }
-
-    mutating func resumeExpiry(at now: Now) { tracker.resume(at: now) }
+    mutating func setExpiry(isPaused: Bool, at now: Now) {
+        guard isPaused != tracker.isPaused else { return }
+        if isPaused { tracker.pause() } else { tracker.resume(at: now) }
+    }
 
     @inline(__always)
     func expiryDeadline(applied: Zxid, at now: Now) -> Int64 {

@@ -54,7 +54,7 @@ struct SessionTracker: Sendable {
     private(set) var localCount = 0
     private var nextID: SessionID
     /// Expiry is suspended.
-    private var isPaused = false
+    private(set) var isPaused = false
 
     init(server: ServerID, tickMilliseconds: Int64, at now: Now) {
         self.tickMilliseconds = tickMilliseconds
@@ -210,7 +210,7 @@ struct SessionTracker: Sendable {
         isPaused = false
     }
 
-    /// Suspends expiry until `resume`. While the disk is stalled, the server may stop reading from
+    /// Suspends expiry until `resume`. While commits are stalled, the server may stop reading from
     /// connections with pending writes, and so miss the pings of live clients.
     mutating func pause() { isPaused = true }
 
