@@ -168,7 +168,8 @@ public final class ZooKeeper: Sendable {
         driver.state.withLock { $0.session.sessionCredentials }
     }
 
-    /// The session timeout that the server granted.
+    /// The session timeout that the server granted. If servers have granted this session different
+    /// timeouts, it is the smallest, because a new leader may go back to that.
     public var negotiatedTimeout: Duration {
         .nanoseconds(driver.state.withLock { $0.session.negotiatedTimeout.nanoseconds })
     }

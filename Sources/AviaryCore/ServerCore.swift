@@ -144,13 +144,17 @@ package struct ServerCore: ~Copyable, Sendable {
             drive(.persisted(zxid))
         case .snapshotEnded:
             snapshotPolicy.ended()
-        case .storageStalled: isStorageStalled = true
+        case .storageStalled:
+            isStorageStalled = true
+            if !holder.isEmpty, holder.stage == .waiting { abandonClients(.diskFailed) }
         case .storageResumed: isStorageStalled = false
         case .quorum(let event):
             expectHandOver(before: event)
             drive(event)
         case .deadlinePassed:
-            holder.closeOverdue(&connections, &context)
+            if !holder.isEmpty {
+                holder.closeOverdue(hasFoundLeader: peer.hasFoundLeader, &connections, &context)
+            }
             connections.closeSessionless(&context)
             database.sweepAbandonedWatches(&connections, &context)
             connections.sweepBacklogs(&context)
@@ -179,7 +183,7 @@ package struct ServerCore: ~Copyable, Sendable {
         let soon =
             tree.unfreed.isEmpty && holder.stage != .settled ? .max : now.monotonicMilliseconds + 1
         let quorum = min(
-            min(peer.deadline?.milliseconds ?? .max, readOnlyFrom ?? .max), holder.deadline)
+            min(peer.deadline?.milliseconds ?? .max, readOnlyFrom ?? .max), holdDeadline)
         let due = min(
             min(connections.deadline, database.abandonedWatches.deadline), min(quorum, soon))
         let expiryDeadline = sessions.expiryDeadline(applied: tree.lastProcessedZxid, at: now)
@@ -236,6 +240,9 @@ package struct ServerCore: ~Copyable, Sendable {
         let watched = connections[slot].watched
         if connections[slot].session != .none {
             sessions.detach(connections[slot].session, from: id)
+        }
+        if connections[slot].phase == .ending, tree.sessions[former.session] != nil {
+            holder.closing.insert(former.session)
         }
         connections.remove(id, &context)
         database.removeWatches(watched, ofDeparted: slot, &connections, &context)

@@ -31,7 +31,7 @@ package struct Statistics: Sendable {
     /// Connections that were held when this member lost its leader, and those that were closed,
     /// at once or later.
     package var connectionsHeld = 0
-    package var connectionsClosedByElections = 0
+    package var connectionsClosedByElections: [HoldFailure: Int] = [:]
     /// Writes and syncs that were submitted again after a hold.
     package var requestsResubmitted = 0
     package var unsuccessfulHandshakes = 0

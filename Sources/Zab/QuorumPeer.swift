@@ -57,6 +57,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     private var nextContact = Instant(milliseconds: 0)
     /// The last role that served; nil if its leader did not log moves, or connections are not held.
     package private(set) var lastService: LastService?
+    /// The epoch of the last role that served, unless its leader or quorum had fallen silent.
+    private var epochEndedInContact: Int64?
     /// An existential forces the compiler to pass a peer by address, instead of copying it.
     private let isHandedOnByAddress: any Sendable = true
 
@@ -211,12 +213,23 @@ package struct QuorumPeer: ~Copyable, Sendable {
 
     package var confirmedRound: Int64 { phase.leader?.rounds.confirmed ?? 0 }
 
-    /// How long a deposed leader and its learners may still answer clients, in milliseconds.
-    package var overlap: Int64 {
-        if voterCount == 1 || !settings.applies(.expiryGrace) { return 0 }
-        return settings.overlap(
-            hasLegacyVoters: election.peers.hasLegacyVoters(in: membership.verifier))
+    /// For a new leader. If it does not know how the previous epoch ended, it assumes a silent leader.
+    package var expiryGrace: ExpiryGrace {
+        if voterCount == 1 || !settings.applies(.expiryGrace) { return ExpiryGrace() }
+        let wasSilent = phase.leader?.initialEpoch != epochEndedInContact
+        return ExpiryGrace(
+            overlap: settings.overlap(
+                hasLegacyVoters: election.peers.hasLegacyVoters(in: membership.verifier)),
+            searchLimit: wasSilent && settings.holdsConnections ? settings.searchLimit : 0)
     }
+
+    /// Whether a leader has answered this learner, or a quorum has connected to this leader.
+    package var hasFoundLeader: Bool {
+        if let stage = phase.learner?.stage { return stage != .connecting && stage != .introduced }
+        return phase.leader?.stage ?? .gathering > .gathering
+    }
+
+    package func applies(_ safeguard: Safeguard) -> Bool { settings.applies(safeguard) }
 
     /// Whether the synchronized followers form a quorum of a configuration. False unless this
     /// server leads.
@@ -439,6 +452,22 @@ package struct QuorumPeer: ~Copyable, Sendable {
         carryOut(at: now, into: &effects)
     }
 
+    private mutating func endService(at now: Instant) {
+        let contact = phase.leader?.rounds.confirmedAt ?? phase.learner?.service?.heardAt
+        let wasSilent = contact.map { $0.adding(milliseconds: settings.silenceLimit * 2 / 3) < now }
+        epochEndedInContact = wasSilent == true ? nil : phase.epoch
+        lastService = (logsMoves ? contact : nil).map {
+            LastService(
+                epoch: phase.epoch, wasLeader: role == .leading, confirmedAt: $0,
+                searchDeadline: applies(.searchLimit)
+                    ? now.milliseconds + settings.searchLimit : .max)
+        }
+        // Observers that hold clients may need this member's log.
+        if lastService != nil, settings.usesObserverMasters, membership.isVoter {
+            holdClients(until: now.milliseconds + settings.initTime)
+        }
+    }
+
     private mutating func leave(
         _ reason: StepDownReason, at now: Instant, into effects: inout [Effect]
     ) {
@@ -472,14 +501,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
             failures += 1
         } else {
             if !reason.isPlanned, handOver?.epoch != phase.epoch { statistics.leaderLosses += 1 }
-            let contact = phase.leader?.rounds.confirmedAt ?? phase.learner?.service?.heardAt
-            lastService = (logsMoves ? contact : nil).map {
-                LastService(epoch: phase.epoch, wasLeader: role == .leading, confirmedAt: $0)
-            }
-            // Observers that hold clients may need this member's log.
-            if lastService != nil, settings.usesObserverMasters, membership.isVoter {
-                holdClients(until: now.milliseconds + settings.initTime)
-            }
+            endService(at: now)
             role = .looking
             effects.append(.changed(.looking))
         }

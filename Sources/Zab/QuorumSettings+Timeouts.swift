@@ -15,6 +15,9 @@ extension QuorumSettings {
     /// quorum is silent for as long.
     package var silenceLimit: Int64 { min(leaderTimeout, syncTime) }
 
+    /// How long a member holds its clients while it looks for a leader.
+    var searchLimit: Int64 { 2 * silenceLimit }
+
     /// The interval between pings: half a tick as in ZooKeeper, or less.
     var pingInterval: Int64 { max(1, min(tickTime / 2, silenceLimit / 6, 250)) }
 

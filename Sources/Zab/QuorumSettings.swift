@@ -115,4 +115,6 @@ package enum Safeguard: Hashable, Sendable {
     case lagLimit
     case commitBatches
     case lagReports
+    /// The limits on holding connections: by time, by the timeout in the log, and for local sessions.
+    case searchLimit, loggedTimeout, localWrites
 }

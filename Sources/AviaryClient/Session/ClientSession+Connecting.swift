@@ -101,7 +101,9 @@ extension ClientSession {
         wasSameSession = response.session == sessionID
         sessionID = response.session
         password = response.password
-        negotiatedTimeout = .milliseconds(Int64(response.timeoutMilliseconds))
+        // A new leader goes back to the timeout that the session was created with.
+        let granted = TimeAmount.milliseconds(Int64(response.timeoutMilliseconds))
+        smallestGrant = wasSameSession ? min(granted, smallestGrant ?? granted) : granted
         isReadOnly = response.readOnly ?? false
         if !isReadOnly { isKnownToQuorum = true }
         for packet in credentials { sendCredential(packet, at: now) }

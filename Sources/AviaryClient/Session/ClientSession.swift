@@ -40,7 +40,10 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
 
     package internal(set) var sessionID = SessionID.none
     var password = [UInt8](repeating: 0, count: 16)
-    package internal(set) var negotiatedTimeout: TimeAmount
+    /// The smallest timeout that a server has granted for this session; nil before the first.
+    var smallestGrant: TimeAmount?
+    private let requestedTimeout: TimeAmount
+    package var negotiatedTimeout: TimeAmount { smallestGrant ?? requestedTimeout }
     package internal(set) var lastZxid = Zxid.zero
     /// The highest zxid seen in a watch event. The next server must have reached this zxid. Watches
     /// are nevertheless re-registered from ``lastZxid``, because the connection may have been lost
@@ -110,7 +113,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
         hosts = HostList(
             settings.servers.hosts, configuration.backoff,
             shuffled: configuration.shufflesServers, using: &random)
-        negotiatedTimeout = TimeAmount(configuration.sessionTimeout)
+        requestedTimeout = TimeAmount(configuration.sessionTimeout)
         requestLimit = configuration.requestLimit
         lastHeard = now
         lastSent = now

@@ -82,6 +82,13 @@ struct Connection: Sendable {
 
     var exists: Bool { phase != .vacant && phase != .departed }
 
+    /// Whether the client has sent a closeSession, and it has been answered.
+    var hasClosedSession: Bool { phase == .ending && flow.waiting.isEmpty && flow.overdue.isEmpty }
+
+    /// The timeout that every leader grants the session. A client may negotiate a longer one when it
+    /// resumes, but a new leader knows only the one that was logged at the session's creation.
+    func assuredTimeout(logged: Int32?) -> Int32 { min(timeoutMilliseconds, logged ?? .max) }
+
     /// Writes one reply frame and counts it.
     ///
     /// - Parameter byteCount: the number of bytes that `body` writes.

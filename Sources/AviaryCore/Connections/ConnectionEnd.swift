@@ -7,8 +7,8 @@ package enum ConnectionEnd: Hashable, Sendable {
     case sessionOver
     /// The session moved to another connection.
     case movedOn
-    /// The server's role changed, which is reported separately.
-    case roleChanged
+    /// The server's role changed, and the connection could not be held.
+    case roleChanged(HoldFailure)
     /// A test has blocked the session.
     case barred
     /// An administrator is moving clients to other members.
@@ -65,7 +65,7 @@ package struct EndedConnection: Hashable, Sendable {
 }
 
 extension ConnectionEnd {
-    /// Whether this is a normal close, which needs no report.
+    /// Whether this is a normal close, which needs no report unless a change of leader disconnects a session.
     var isOrdinary: Bool {
         switch self {
         case .sessionOver, .movedOn, .roleChanged, .barred, .shed: true

@@ -102,10 +102,12 @@ extension ConnectionTable {
         let hasLeft = self[slot].phase == .ending || self[slot].end == .sessionOver
         if self[slot].end == nil {
             self[slot].end = end
-            if end == .roleChanged, self[slot].session != .none {
-                context.statistics.connectionsClosedByElections += 1
+            var isReported = !end.isOrdinary
+            if case .roleChanged(let reason) = end, self[slot].session != .none {
+                context.statistics.connectionsClosedByElections[reason, default: 0] += 1
+                isReported = true
             }
-            if !end.isOrdinary {
+            if isReported {
                 context.effects.notices.append(.connectionEnded(self[slot].ended(end)))
             }
         }

@@ -7,7 +7,7 @@ extension ServerCore {
     package var isTreeLoaded: Bool { database.isLoaded }
 
     mutating func unloadTree() {
-        abandonClients()
+        abandonClients(.snapshot)
         isReadOnly = false
         context.effects.disk.append(.release(database.unload()))
     }

@@ -38,10 +38,13 @@ extension ServerCore {
         var record = CommittedRecord(reader, requestedCodes)
         var caller = asked
         if !holder.isEmpty, let held = claimHeld(header) { (caller, record.requestedCodes) = held }
-        if header.isMove(body: reader), !isLeading {
-            sessions.applyMove(
-                of: header.session, resumedBy: forwarded.owners[header.session], &connections,
-                &context)
+        if header.isMove(body: reader) {
+            holder.closing.remove(header.session)
+            if !isLeading {
+                sessions.applyMove(
+                    of: header.session, resumedBy: forwarded.owners[header.session], &connections,
+                    &context)
+            }
         }
         let isObserved = database.observedChanges?.take() ?? false
         database.events.areWanted = !database.watches.isEmpty || isObserved

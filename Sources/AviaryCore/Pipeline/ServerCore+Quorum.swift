@@ -112,7 +112,8 @@ extension ServerCore {
                         link))
                 settleAudits()
             case .lagging(let milliseconds):
-                sessions.disconnectClients(outlastedBy: milliseconds, &connections, &context)
+                sessions.disconnectClients(
+                    outlastedBy: milliseconds, database.tree, &connections, &context)
             case .installSnapshot:
                 context.effects.disk.append(.installSnapshot(snapshotOfIncoming()))
             case .truncate(let zxid): truncate(after: zxid)
@@ -154,12 +155,8 @@ extension ServerCore {
     }
 
     mutating func changed(to role: QuorumPeer.Role) {
-        if isReadOnly { abandonClients() }
-        if role == .looking {
-            pipeline.abandonCallers()
-            holder.begin(after: peer.lastService, sessions, database.tree, &connections, &context)
-            peer.holdClients(until: holder.lastDeadline)
-        }
+        if isReadOnly { abandonClients(.readOnly) }
+        if role == .looking { beginHolding() }
         if isMember && role != .looking {
             let time = now.monotonicMilliseconds - roleSince
             context.statistics.quorum.unavailable.add(time)
@@ -170,7 +167,7 @@ extension ServerCore {
         isReadOnly = false
         readOnlyFrom = nil
         sessions.restart(
-            with: tree.sessions, overlap: role == .leading ? peer.overlap : nil, at: now)
+            with: tree.sessions, grace: role == .leading ? peer.expiryGrace : nil, at: now)
         sessions.attach(
             holder.all(in: connections), isLeading: role == .leading, connections, at: now)
         forwarded = ForwardedRequests()
@@ -211,18 +208,20 @@ extension ServerCore {
         readOnlyFrom = nil
         let isTrusted = [.complete, .torn, .recovering(hadData: false)].contains(peer.condition)
         guard peer.role == .looking, isTrusted, isTreeLoaded else { return }
-        if !holder.isEmpty { abandonClients() }
-        sessions.restart(with: tree.sessions, overlap: nil, at: now)
+        if !holder.isEmpty { abandonClients(.readOnly) }
+        sessions.restart(with: tree.sessions, grace: nil, at: now)
         isReadOnly = true
         context.effects.notices.append(.readOnlyBegun)
     }
 
     /// Closes all connections. Their pending writes may or may not commit; clients learn the
     /// outcome after reconnecting.
-    mutating func abandonClients() {
+    mutating func abandonClients(_ reason: HoldFailure) {
         pipeline.abandonCallers()
         holder.end()
-        for slot in connections.slotsInUse { connections.close(slot, .roleChanged, &context) }
+        for slot in connections.slotsInUse {
+            connections.close(slot, .roleChanged(reason), &context)
+        }
     }
 }
 

@@ -199,5 +199,6 @@ extension ServerCore {
     mutating func sessionEnded(_ id: SessionID) {
         sessions.end(id, &connections, &context)
         forwarded.owners[id] = nil
+        holder.closing.remove(id)
     }
 }

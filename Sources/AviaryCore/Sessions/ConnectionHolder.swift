@@ -21,20 +21,7 @@ struct ConnectionHolder: Sendable {
     struct Held: Sendable {
         let session: SessionID
         let connection: ConnectionID
-        /// Also true while the upgrade of a local session is not in the log.
-        var isLocal: Bool
-
-        func mayResume(
-            _ connection: Connection, as role: QuorumPeer.Role, _ leaderHasExtensions: Bool,
-            _ tree: borrowing DataTree
-        ) -> Bool {
-            if connection.dialect.hasExtensions, !leaderHasExtensions { return false }
-            guard isLocal else { return tree.sessions[session] != nil }
-            // No leader knows the owner of a local session, so none would refuse a write that is
-            // still on its way through an observer's previous master.
-            if case .observing = role { return connection.flow.waiting.isEmpty }
-            return true
-        }
+        let isLocal: Bool
     }
 
     private static let sessionsPerPacket = 10_000
@@ -43,13 +30,23 @@ struct ConnectionHolder: Sendable {
     private var held: [SessionID: Held] = [:]
     /// The last epoch in which all of them were served.
     private(set) var epoch: Int64 = 0
-    /// When the next of them is closed, in monotonic milliseconds.
-    private(set) var deadline = Int64.max
-    /// When the last of them is closed.
-    private(set) var lastDeadline: Int64 = 0
+    /// The earliest and the latest upper bound of their holds, in monotonic milliseconds.
+    private var (firstDeadline, lastDeadline) = (Int64.max, Int64(0))
+    /// See `LastService.searchDeadline`. Failed attempts to join a leader do not move it.
+    private var searchDeadline = Int64.max
+    /// Sessions whose clients hung up with a closeSession in flight, until they end or move.
+    var closing: Set<SessionID> = []
     private(set) var stage = Stage.waiting
 
     var isEmpty: Bool { held.isEmpty }
+
+    /// Until when a new link to a leader may find connections held.
+    var joinDeadline: Int64 { min(lastDeadline, searchDeadline) }
+
+    /// When `closeOverdue` has work, in monotonic milliseconds.
+    func deadline(hasFoundLeader: Bool) -> Int64 {
+        hasFoundLeader ? firstDeadline : min(firstDeadline, searchDeadline)
+    }
 
     /// The connections that are still held, by session id.
     func all(in connections: borrowing ConnectionTable) -> [Held] {
@@ -67,73 +64,78 @@ struct ConnectionHolder: Sendable {
 
     /// Holds the connections that can go on under another leader, and closes the others.
     mutating func begin(
-        after service: LastService?, _ sessions: borrowing SessionLifecycle,
-        _ tree: borrowing DataTree,
+        after service: LastService, _ peer: borrowing QuorumPeer,
+        _ sessions: borrowing SessionLifecycle, _ tree: borrowing DataTree,
         _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
-        if all(in: connections).isEmpty { (held, epoch) = ([:], service?.epoch ?? 0) }
+        if all(in: connections).isEmpty {
+            (held, epoch, searchDeadline) = ([:], service.epoch, service.searchDeadline)
+            (firstDeadline, lastDeadline) = (.max, 0)
+        }
         stage = .waiting
         let time = context.now.monotonicMilliseconds
         for slot in connections.slotsInUse where !connections[slot].flow.isHeld {
             let (id, session) = (connections[slot].id, connections[slot].session)
-            guard
-                let end = service?.holdDeadline(
-                    timeoutMilliseconds: connections[slot].timeoutMilliseconds), end > time,
-                sessions[session]?.connection == id,
-                Self.mayHold(connections[slot], at: time)
-            else {
-                connections.close(slot, .roleChanged, &context)
+            let logged = tree.sessions[session]
+            let isLocal = context.settings.localSessions && logged == nil
+            let timeout = connections[slot].assuredTimeout(
+                logged: peer.applies(.loggedTimeout) ? logged : nil)
+            let end = service.holdDeadline(timeoutMilliseconds: timeout)
+            let failure = connections[slot].obstacleToHold(
+                until: end, ownsSession: sessions[session]?.connection == id,
+                isLocal: isLocal && peer.applies(.localWrites), at: time)
+            if let failure {
+                connections.close(slot, .roleChanged(failure), &context)
                 continue
             }
             connections.queueOutbox(of: slot, &context)
             connections[slot].flow.buffers.endTurn()
             connections[slot].flow.heldUntil = end
-            let isLocal = context.settings.localSessions && tree.sessions[session] == nil
             held[session] = Held(session: session, connection: id, isLocal: isLocal)
-            (deadline, lastDeadline) = (min(deadline, end), max(lastDeadline, end))
+            (firstDeadline, lastDeadline) = (min(firstDeadline, end), max(lastDeadline, end))
             context.statistics.connectionsHeld += 1
         }
     }
 
-    /// Resuming renews a session, so a client that has stopped pinging is not held.
-    private static func mayHold(_ connection: Connection, at time: Int64) -> Bool {
-        (connection.phase == .established || connection.phase == .ending)
-            && connection.moveCount <= 1
-            && !connection.flow.submitted.predatesLogin
-            && time - connection.heardAt < Int64(connection.timeoutMilliseconds) * 2 / 3
-    }
-
-    /// Closes the connections whose clients need the remaining time to move.
-    mutating func closeOverdue(_ connections: inout ConnectionTable, _ context: inout StepContext) {
+    /// Closes all connections if no leader is likely, and otherwise those whose clients need the
+    /// remaining time to move.
+    mutating func closeOverdue(
+        hasFoundLeader: Bool, _ connections: inout ConnectionTable, _ context: inout StepContext
+    ) {
         let time = context.now.monotonicMilliseconds
-        guard deadline <= time else { return }
-        deadline = .max
+        guard deadline(hasFoundLeader: hasFoundLeader) <= time else { return }
+        let isSearchOver = !hasFoundLeader && searchDeadline <= time
+        firstDeadline = .max
         for slot in all(in: connections).map(\.connection.slot) {
             let end = connections[slot].flow.heldUntil ?? time
-            if end <= time {
-                connections.close(slot, .roleChanged, &context)
+            if isSearchOver || end <= time {
+                connections.close(
+                    slot, .roleChanged(isSearchOver ? .noLeader : .sessionTimeout), &context)
             } else {
-                deadline = min(deadline, end)
+                firstDeadline = min(firstDeadline, end)
             }
         }
+        if firstDeadline == .max { held = [:] }
     }
 
     /// The messages with which a learner takes the sessions over to its new link.
-    func reclaims(applied: Zxid, in connections: borrowing ConnectionTable) -> [LearnerMessage] {
-        let sessions = all(in: connections).map {
+    func reclaims(_ tree: borrowing DataTree, _ connections: borrowing ConnectionTable)
+        -> [LearnerMessage]
+    {
+        let applied = tree.lastProcessedZxid
+        var sessions = all(in: connections).map {
             SessionTouch(
                 $0.session, timeoutMilliseconds: connections[$0.connection.slot].timeoutMilliseconds
             )
         }
+        for id in closing.sorted() {
+            if let timeout = tree.sessions[id] {
+                sessions.append(SessionTouch(id, timeoutMilliseconds: timeout))
+            }
+        }
         return stride(from: 0, to: sessions.count, by: Self.sessionsPerPacket).map {
             .reclaim(Array(sessions[$0...].prefix(Self.sessionsPerPacket)), applied: applied)
         }
-    }
-
-    /// Notes that the upgrade of a local session has turned up in the log.
-    mutating func upgrade(_ session: SessionID, in sessions: inout SessionLifecycle) {
-        held[session]?.isLocal = false
-        sessions.upgrade(session)
     }
 
     mutating func beginReclaiming() {
@@ -166,6 +168,20 @@ extension ConnectionTable {
 }
 
 extension Connection {
+    fileprivate func obstacleToHold(
+        until end: Int64, ownsSession: Bool, isLocal: Bool, at time: Int64
+    ) -> HoldFailure? {
+        guard phase == .established || phase == .ending else { return .connecting }
+        guard ownsSession, moveCount <= 1 else { return .sessionGone }
+        if flow.submitted.predatesLogin { return .login }
+        // A local session resumes without a logged move, so a transaction in the log may stem from
+        // an earlier connection that used the same xid.
+        if isLocal, !flow.waiting.isEmpty { return .localSession }
+        // Resuming renews a session, so a client that has stopped pinging is not held.
+        if time - heardAt >= Int64(timeoutMilliseconds) * 2 / 3 { return .silentClient }
+        return end > time ? nil : .sessionTimeout
+    }
+
     /// The oldest write or sync in flight, in the form in which it is answered.
     func oldestSubmitted(at now: Now) -> (
         caller: InFlight.Caller, syncPath: ByteString?, codes: [Int: OpCode]?
@@ -187,6 +203,8 @@ extension Connection {
 extension TxnHeader {
     /// The cxid of the error transaction that records a session's move to another connection.
     package static let moveCxid = Int32.min
+    /// The cxid of a closeSession that is submitted again after its client has gone. An expiry has 0.
+    static let resubmittedCloseCxid = Int32.min + 1
 
     /// A client may use that cxid too, so the error code decides.
     @inline(__always)

@@ -4,14 +4,34 @@ import Zab
 
 /// Finishes the requests of held connections under the next leader.
 extension ServerCore {
+    /// Call when this member stops serving.
+    mutating func beginHolding() {
+        if isStorageStalled || peer.lastStepDownReason == .diskStalled {
+            return abandonClients(.diskFailed)
+        }
+        guard let service = peer.lastService else { return abandonClients(.unsupported) }
+        pipeline.abandonCallers()
+        holder.begin(after: service, peer, sessions, database.tree, &connections, &context)
+        peer.holdClients(until: holder.joinDeadline)
+    }
+
+    /// When a hold must next be reviewed. A failed synchronization can leave a deadline in the past,
+    /// which `CoreTimer` would mistake for a process pause.
+    @inline(__always) var holdDeadline: Int64 {
+        holder.isEmpty
+            ? .max
+            : max(holder.deadline(hasFoundLeader: peer.hasFoundLeader), now.monotonicMilliseconds)
+    }
+
     /// Call when this member serves again.
     mutating func reclaimHeld() {
-        if holder.all(in: connections).isEmpty { return holder.end() }
-        guard servesClients, peer.hasAllMoves(since: holder.epoch) else { return abandonClients() }
+        if holder.all(in: connections).isEmpty, holder.closing.isEmpty { return holder.end() }
+        guard servesClients else { return abandonClients(.notServing) }
+        guard peer.hasAllMoves(since: holder.epoch) else { return abandonClients(.unsupported) }
         holder.beginReclaiming()
         if isLeading { return holder.settle() }
         // Whatever an earlier link has brought the leader is applied before the sync is answered.
-        for message in holder.reclaims(applied: tree.lastProcessedZxid, in: connections) {
+        for message in holder.reclaims(database.tree, connections) {
             drive(.forward(message))
         }
         forwarded.syncs.append(.holder)
@@ -23,15 +43,12 @@ extension ServerCore {
     mutating func claimHeld(_ header: TxnHeader) -> (InFlight.Caller, [Int: OpCode]?)? {
         while let slot = holder.slot(of: header.session, in: connections) {
             switch connections[slot].oldestSubmitted(at: now) {
-            case _ where header.type == .createSession:
-                holder.upgrade(header.session, in: &sessions)
-                return nil
             // A later write in the history proves what the sync was to prove.
             case let sync? where sync.caller.request == .sync:
                 completeSync(of: sync.syncPath, for: sync.caller)
             case let write? where write.caller.xid == header.cxid:
                 return (write.caller, write.codes)
-            default: connections.close(slot, .movedOn, &context)
+            default: connections.close(slot, .roleChanged(.sessionGone), &context)
             }
         }
         return nil
@@ -44,13 +61,33 @@ extension ServerCore {
         // A leader that runs out of zxids steps down, which unsettles the rest.
         for held in holder.all(in: connections) where holder.stage == .settled {
             let slot = held.connection.slot
-            if held.mayResume(connections[slot], as: role, hasExtensions, database.tree) {
+            if connections[slot].hasClosedSession {
+                _ = connections.release(slot)
+                connections.close(slot, .sessionOver, &context)
+            } else if connections[slot].dialect.hasExtensions, !hasExtensions {
+                connections.close(slot, .roleChanged(.extensions), &context)
+            } else if held.isLocal || tree.sessions[held.session] != nil {
                 resume(slot)
             } else {
-                connections.close(slot, .roleChanged, &context)
+                connections.close(slot, .roleChanged(.sessionGone), &context)
             }
         }
+        for session in holder.closing.sorted() where holder.stage == .settled {
+            resubmitClose(of: session)
+        }
         if holder.stage == .settled { holder.end() }
+    }
+
+    private mutating func resubmitClose(of id: SessionID) {
+        let xid = TxnHeader.resubmittedCloseCxid
+        if isLearner {
+            let request = ForwardedRequest(
+                session: id, cxid: xid, type: OpCode.closeSession.rawValue, body: RawSpan(),
+                identities: nil)
+            forward(request, for: nil)
+        } else if let session = sessions[id], !session.isClosing, session.movedAt == .zero {
+            proposeClose(of: id, xid: xid, for: nil)
+        }
     }
 
     /// Runs a connection's unanswered requests again. None of them can still commit.
@@ -58,7 +95,7 @@ extension ServerCore {
         for (request, frame) in connections.release(slot) where connections[slot].phase != .closing
         {
             if holder.stage != .settled {
-                connections.close(slot, .roleChanged, &context)
+                connections.close(slot, .roleChanged(.noLeader), &context)
             } else if let frame {
                 context.statistics.requestsResubmitted += 1
                 withOutbox(of: slot) { core, reply in

@@ -38,7 +38,7 @@ extension ServerCore {
             sessions.upgrade(id)
             submitSession(id, timeoutMilliseconds: connections[slot].timeoutMilliseconds, for: nil)
             // A leader steps down when it runs out of zxids.
-            if !isInStep { connections.close(slot, .roleChanged, &context) }
+            if !isInStep { connections.close(slot, .roleChanged(.localSession), &context) }
             return isInStep
         case .propose: return true
         }

@@ -49,13 +49,13 @@ struct SessionLifecycle: ~Copyable, Sendable {
 
     /// Starts over in a new role.
     ///
-    /// - Parameter overlap: on a leader, which takes over all sessions, see `SessionTracker.inherit`.
-    mutating func restart(with timeouts: [SessionID: Int32], overlap: Int64?, at now: Now) {
+    /// - Parameter grace: nil unless this server leads, and so takes over all sessions.
+    mutating func restart(with timeouts: [SessionID: Int32], grace: ExpiryGrace?, at now: Now) {
         tracker.removeAll()
         for (id, timeout) in timeouts.sorted(by: { $0.key < $1.key }) {
             tracker.reserve(id)
-            if let overlap {
-                tracker.inherit(id, timeoutMilliseconds: timeout, overlap: overlap, at: now)
+            if let grace {
+                tracker.inherit(id, timeoutMilliseconds: timeout, grace: grace, at: now)
             }
         }
     }
@@ -351,10 +351,13 @@ struct SessionLifecycle: ~Copyable, Sendable {
     /// thirds of the session timeout, since a client may already have been idle for the other
     /// third.
     mutating func disconnectClients(
-        outlastedBy lag: Int64, _ connections: inout ConnectionTable, _ context: inout StepContext
+        outlastedBy lag: Int64, _ tree: borrowing DataTree, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
     ) {
         for slot in connections.slotsInUse where connections[slot].session != .none {
-            guard Int64(connections[slot].timeoutMilliseconds) * 2 / 3 <= lag,
+            let timeout = connections[slot].assuredTimeout(
+                logged: tree.sessions[connections[slot].session])
+            guard Int64(timeout) * 2 / 3 <= lag,
                 tracker[connections[slot].session]?.isLocal != true
             else { continue }
             connections.close(slot, .leaderLagging(milliseconds: lag), &context)
@@ -400,7 +403,12 @@ struct SessionLifecycle: ~Copyable, Sendable {
     mutating func end(
         _ id: SessionID, _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
-        cutOff(id, .sessionOver, &connections, &context)
+        // The reply to a held client's own closeSession waits for the end of the hold.
+        let isHeld = tracker[id]?.connection.map {
+            connections.contains($0) && connections[$0.slot].flow.isHeld
+                && connections[$0.slot].hasClosedSession
+        }
+        if isHeld != true { cutOff(id, .sessionOver, &connections, &context) }
         tracker.remove(id)
     }
 }

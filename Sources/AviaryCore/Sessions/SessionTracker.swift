@@ -93,15 +93,13 @@ struct SessionTracker: Sendable {
         file(id, at: expiresAt)
     }
 
-    /// Takes over a session from the previous leader. Servers on that leader's side of a network
-    /// partition may keep serving the client for `overlap` more milliseconds. After that, the
-    /// client may wait two thirds of its timeout before it reconnects, and the session must not
-    /// expire meanwhile.
-    mutating func inherit(_ id: SessionID, timeoutMilliseconds: Int32, overlap: Int64, at now: Now)
-    {
-        let grace = max(0, overlap - Int64(timeoutMilliseconds) / 3)
+    /// Takes over a session from the previous leader.
+    mutating func inherit(
+        _ id: SessionID, timeoutMilliseconds: Int32, grace: ExpiryGrace, at now: Now
+    ) {
         let start = Now(
-            monotonicMilliseconds: now.monotonicMilliseconds + grace,
+            monotonicMilliseconds: now.monotonicMilliseconds
+                + grace.milliseconds(forTimeout: timeoutMilliseconds),
             wallMilliseconds: now.wallMilliseconds)
         add(id, timeoutMilliseconds: timeoutMilliseconds, owner: nil, at: start)
     }

@@ -86,8 +86,10 @@ extension RemoteAddress {
 extension ConnectionEnd {
     fileprivate var level: Logger.Level {
         switch self {
-        case .sessionOver, .movedOn, .roleChanged, .barred, .shed: .debug
-        case .notServing, .readOnly, .unknownSession, .clientAhead(_, _, isLost: false): .info
+        case .sessionOver, .movedOn, .barred, .shed: .debug
+        case .roleChanged, .notServing, .readOnly, .unknownSession,
+            .clientAhead(_, _, isLost: false):
+            .info
         default: .warning
         }
     }
@@ -97,7 +99,7 @@ extension ConnectionEnd {
         switch self {
         case .sessionOver: "session closed"
         case .movedOn: "session moved"
-        case .roleChanged: "server's role changed"
+        case .roleChanged(let reason): "server's role changed (\(reason.rawValue))"
         case .barred: "barred"
         case .shed: "shed"
         case .leaderLagging: "link to the leader lags"
@@ -128,7 +130,9 @@ extension ConnectionEnd {
     /// since people search for that wording.
     fileprivate func message(to remote: RemoteAddress) -> String {
         switch self {
-        case .sessionOver, .movedOn, .roleChanged, .barred, .shed: kind
+        case .sessionOver, .movedOn, .barred, .shed: kind
+        case .roleChanged(let reason):
+            "closed a client's connection in a change of leader: \(reason.explanation) (\(reason.rawValue))"
         case .leaderLagging(let milliseconds):
             "closed a client's connection before its session can expire: the link to the leader lags by "
                 + "\(milliseconds) ms; the client may use another server"

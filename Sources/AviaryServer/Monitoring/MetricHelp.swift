@@ -8,7 +8,7 @@ enum MetricHelp {
         "memory_tree_bytes", "memory_tree_limit_bytes", "memory_buffer_bytes",
         "memory_refused_writes_total", "memory_dropped_connections_total", "slow_requests_total",
         "election_held_connections_total", "election_closed_connections_total",
-        "election_resubmitted_requests_total",
+        "election_resubmitted_requests_total", "election_disconnects_total",
         "tenant_requests", "tenant_bytes",
         "tenant_delayed_requests", "tenant_refusals", "tenant_connections", "tenant_watches",
         "tenant_ephemerals", "keeper_extensions",
@@ -65,6 +65,8 @@ enum MetricHelp {
             "Digest mismatches: transactions after which this server's tree differed from the leader's.",
         "election_closed_connections_total":
             "Connections closed because this member lost its leader, at once or after a hold.",
+        "election_disconnects_total":
+            "Connections closed because this member lost its leader, by reason.",
         "election_held_connections_total":
             "Connections held open when this member lost its leader.",
         "election_resubmitted_requests_total":

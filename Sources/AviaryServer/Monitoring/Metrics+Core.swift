@@ -31,7 +31,8 @@ extension Metrics {
         counter("memory_refused_writes_total", s.growthRefused)
         counter("memory_dropped_connections_total", s.backlogsDropped)
         counter("election_held_connections_total", s.connectionsHeld)
-        counter("election_closed_connections_total", s.connectionsClosedByElections)
+        counter(
+            "election_closed_connections_total", s.connectionsClosedByElections.values.reduce(0, +))
         counter("election_resubmitted_requests_total", s.requestsResubmitted)
         gauge("packets_sent", s.packetsSent)
         gauge("packets_received", s.packetsReceived)
@@ -41,6 +42,11 @@ extension Metrics {
         gauge("max_client_response_size", s.responseSizes.maximum)
         gauge("auth_failed_count", s.authFailures)
         addCounters(s)
+        for reason in HoldFailure.allCases {
+            counter(
+                "election_disconnects_total", s.connectionsClosedByElections[reason] ?? 0,
+                of: reason.rawValue)
+        }
         summary("connection_token_deficit", s.connectionTokenDeficit)
         summary("node_created_watch_count", s.nodeCreatedWatches)
         summary("node_deleted_watch_count", s.nodeDeletedWatches)
