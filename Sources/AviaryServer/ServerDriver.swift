@@ -315,10 +315,11 @@ final class ServerDriver: Sendable {
         }
     }
 
-    /// Reports that log syncs have stalled or resumed.
-    func storage(isStalled: Bool) {
+    /// Reports that log syncs have stalled or resumed. Two threads do so, and so the state is read
+    /// under the lock.
+    func storageHealthChanged() {
         enter { core, effects, now in
-            core.step(isStalled ? .storageStalled : .storageResumed, at: now, into: &effects)
+            core.step(isLogWritable ? .storageResumed : .storageStalled, at: now, into: &effects)
         }
     }
 

@@ -81,6 +81,7 @@ package final class Simulator {
                 knobs.drawSite(&limits)
                 knobs.drawBudgets(&limits)
                 knobs.drawHolding(&limits)
+                knobs.drawClients(&limits)
                 knobs.keeperExtensions = seed >= Knobs.firstSeedWithExtensions && seed % 2 == 0
             }
         }
@@ -153,6 +154,7 @@ package final class Simulator {
 
     private var outcome: SimulationOutcome {
         statistics[.happenings] = eventCount
+        statistics[.secondTierRuns] = mayHaveTwoHistories ? 1 : 0
         statistics[.simulatedMilliseconds] = Int(now / 1000)
         statistics[.localSessionsUpgraded] = checker.history.model.upgraded
         statistics[.commits] = checker.history.entries.count
@@ -225,6 +227,7 @@ package final class Simulator {
         case .arriveMore(let wire): takeMore(wire)
         case .writable(let wire): becameWritable(wire)
         case .client(let index): act(clients[index])
+        case .crash(let index): if let index { crash(index) } else { failPower() }
         case .injectFault: injectRandomFault()
         case .scripted(let number): carryOut(script[number].fault)
         case .inspect: inspect()

@@ -9,7 +9,10 @@ extension ServerCore {
         if isStorageStalled || peer.lastStepDownReason == .diskStalled {
             return abandonClients(.diskFailed)
         }
-        guard let service = peer.lastService else { return abandonClients(.unsupported) }
+        // A standalone server stops serving only for a restore.
+        guard let service = peer.lastService else {
+            return abandonClients(isMember ? .unsupported : .snapshot)
+        }
         pipeline.abandonCallers()
         holder.begin(after: service, peer, sessions, database.tree, &connections, &context)
         peer.holdClients(until: holder.joinDeadline)

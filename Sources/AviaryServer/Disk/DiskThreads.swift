@@ -183,7 +183,7 @@ final class DiskThreads: Sendable {
                 try log.withLock { log throws(StorageError) in try body(&log) }
                 let isRecovered = health.withLock { $0.succeeded() }
                 if isRecovered {
-                    driver.storage(isStalled: false)
+                    driver.storageHealthChanged()
                     logger.notice("the log can be written again")
                 }
                 return true
@@ -262,7 +262,7 @@ final class DiskThreads: Sendable {
             (health.failed(at: Clock.now.monotonicMilliseconds), health.isReportDue)
         }
         measured.withLock { $0.logErrors += 1 }
-        if isFirst { driver.storage(isStalled: true) }
+        if isFirst { driver.storageHealthChanged() }
         if shouldReport {
             logger.error(
                 "the log cannot be written; writes wait, reads continue, retrying",
@@ -297,7 +297,7 @@ final class DiskThreads: Sendable {
         }
         let stalledFor = health.withLock { $0.newlyStalled(at: now) }
         guard let stalledFor else { return }
-        driver.storage(isStalled: true)
+        driver.storageHealthChanged()
         logger.error(
             "the disk is stalled in a write or fsync; writes wait, reads continue",
             metadata: ["milliseconds": "\(stalledFor)"])

@@ -8,6 +8,17 @@ struct ClientChecker {
     /// Sessions for which a closeSession was proposed.
     private var ended: Set<SessionID> = []
 
+    /// The shortest timeout that each session's client has asked for, in microseconds.
+    private(set) var shortestTimeouts: [SessionID: Int64] = [:]
+
+    mutating func granted(_ timeout: Int64, to session: SessionID) {
+        shortestTimeouts[session] = timeout
+    }
+
+    mutating func asks(for timeout: Int64, resuming session: SessionID) {
+        if timeout < shortestTimeouts[session] ?? 0 { shortestTimeouts[session] = timeout }
+    }
+
     mutating func wrote(_ zxid: Zxid) { lastWritten = max(lastWritten, zxid) }
 
     mutating func ended(_ session: SessionID) { ended.insert(session) }

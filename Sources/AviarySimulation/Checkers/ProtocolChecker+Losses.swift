@@ -26,7 +26,7 @@ extension ProtocolChecker {
     /// - Parameter replica: the contents of the new disk.
     mutating func replacesDisk(of member: Int, by replica: Replica) {
         for leader in replicas.indices
-        where replicas[leader].epoch != nil && supports(member, leader) {
+        where replicas[leader].acknowledgers.contains(member) && supports(member, leader) {
             replicas[leader].formerSupporters.insert(member)
         }
         lostDisks.append((member, replicas[member].durable))
@@ -45,7 +45,8 @@ extension ProtocolChecker {
     mutating func begins(with end: Ledger.Place, at member: Int) {
         replicas[member] = Replica(at: end)
         grown = end
-        hadLostQuorum = true
+        // A majority starts blank, which is harmless only if it waits for all voters.
+        hadLostQuorum = foundingWait != nil
         resume(from: end)
     }
 
@@ -155,7 +156,8 @@ extension ProtocolChecker {
     mutating func checkSurvival(of log: Ledger.Place, in end: Ledger.Place, of member: Int) {
         let id = Knobs.id(of: member)
         let known = replicas[member].known
-        if !ledger.holds(end, known) {
+        // A rollback can reuse an epoch, and only an intact lineage tells the two apart.
+        if !ledger.holds(end, known), !(hadRollback && damagedLineages.contains(member)) {
             fail(
                 .committedSurvives,
                 "\(id) knows \(zxid(known)) to be committed, and goes on from \(zxid(end)) without it"

@@ -37,6 +37,8 @@ struct ProtocolChecker {
     var hadLostQuorum = false
     /// Whether a member's files have been rolled back in a way that it cannot detect.
     var hadRollback = false
+    /// The members whose file `lineage` was damaged.
+    var damagedLineages: Set<Int> = []
     /// Whether a member may commit a transaction that is still queued for its own disk.
     var allowsDiskBypass = true
     let emptyModel: TreeModel
@@ -86,7 +88,12 @@ struct ProtocolChecker {
         if leaders[epoch] != nil, hadRollback { reusedEpochs += 1 }
         leaders[epoch] = member
         replicas[member].epoch = epoch
-        replicas[member].formerSupporters = []
+        (replicas[member].acknowledgers, replicas[member].formerSupporters) = ([], [])
+    }
+
+    /// Records that a learner has sent the ACK of NEWLEADER.
+    mutating func acknowledges(_ epoch: UInt32, of leader: Int, by member: Int) {
+        if replicas[leader].epoch == epoch { replicas[leader].acknowledgers.insert(member) }
     }
 
     mutating func roleEnded(_ member: Int) { replicas[member].epoch = nil }

@@ -23,8 +23,9 @@ struct Replica {
     var isRecovering = true
     /// Whether the member has not served since it got an empty disk.
     var wasEmptied = false
-    /// On a leader: the members that had its history in this epoch, and may have acknowledged it before
-    /// their disks were replaced.
+    /// On a leader: the members that have acknowledged its history in this epoch.
+    var acknowledgers: Set<Int> = []
+    /// Those of them that counted for its history before their disks were replaced.
     var formerSupporters: Set<Int> = []
     /// The end of the member's log when it found its files damaged; nil once it has served again.
     var damagedLog: Ledger.Place?

@@ -99,6 +99,10 @@ package struct SimulationStatistics: Hashable, Sendable {
         case copiesCompared
         /// Cursors that had expired or diverged.
         case cursorsRefused
+        /// Runs with a fault that breaks an assumption of the guarantees.
+        case secondTierRuns
+        /// Writes that were timed while one disk was slow.
+        case writesBesideSlowDisk
 
         package var name: String { "\(self)" }
 

@@ -18,6 +18,8 @@ struct AvailabilityChecker {
     var hadOneFault = false
     /// The last transaction that a healthy majority was asked to commit, and when.
     var awaited: (zxid: Zxid, since: Int64)?
+    /// The last probe that saw a new commit.
+    var committedAt: Int64 = 0
     /// The number of committed transactions at each recent probe.
     var commits: Deque<(count: Int, time: Int64)> = []
 }
@@ -25,7 +27,7 @@ struct AvailabilityChecker {
 /// The timing guarantees, checked while faults are active. Times are in microseconds.
 extension Simulator {
     private static let probeInterval: Int64 = 250_000
-    private static let progressLimit: Int64 = 3_000_000
+    static let progressLimit: Int64 = 3_000_000
 
     func probeAvailability() {
         schedule(.probe, in: Self.probeInterval)
@@ -46,6 +48,8 @@ extension Simulator {
         availability.version = version
         availability.interruptions = interruptions
         checkLag()
+        let majority = knobs.hasOnlyLoad ? nil : majorityThatMustServe
+        for client in clients { client.service.probe(client, majority: majority, in: self) }
         // In a load-only run, progress is not checked: slow links and long steps may delay a commit
         // by any amount.
         guard now - availability.changedAt > Self.progressLimit, !knobs.hasOnlyLoad else {
@@ -53,7 +57,7 @@ extension Simulator {
             return
         }
         checkMinority()
-        checkProgress()
+        checkProgress(of: majority)
         checkSafeQuorum()
     }
 
@@ -103,7 +107,7 @@ extension Simulator {
         member.pausedUntil == nil && member.role ?? .looking != .looking
     }
 
-    private func areConnected(_ one: Int, _ other: Int) -> Bool {
+    func areConnected(_ one: Int, _ other: Int) -> Bool {
         !network.isCut(from: one, to: other, at: now)
             && !network.isCut(from: other, to: one, at: now)
     }
@@ -127,7 +131,7 @@ extension Simulator {
         }
     }
 
-    private func checkProgress() {
+    private var majorityThatMustServe: [Int]? {
         // A member cannot follow a leader that is missing from its file.
         let doListsDiffer = members.contains { $0.quorum.ensemble != members[0].quorum.ensemble }
         // An ensemble without a transaction cannot outvote a foreign disk; see guarantee 4.
@@ -135,7 +139,11 @@ extension Simulator {
             guard case .foreignLists = $0.server?.core.waiting else { return false }
             return hadOtherHistory && checker.replicas[$0.index].log == .start
         }
-        guard !doListsDiffer, !awaitsOperator, let majority = healthyMajority else {
+        return doListsDiffer || awaitsOperator ? nil : healthyMajority
+    }
+
+    private func checkProgress(of majority: [Int]?) {
+        guard let majority else {
             availability.awaited = nil
             return
         }
@@ -150,6 +158,7 @@ extension Simulator {
             // If progress stopped when the fault began, `progressLimit` has already elapsed once.
             let isFromFault =
                 awaited.since - availability.changedAt <= Self.progressLimit + Self.probeInterval
+                && availability.committedAt <= availability.changedAt + Self.probeInterval
             // Each running voter with a fault may win one election and then fail to lead, which
             // extends the limit.
             let running = checker.voters.filter {
@@ -192,15 +201,18 @@ extension Simulator {
     private func checkLag() {
         let syncTime = knobs.syncLimit * knobs.tick
         let observerTime = (knobs.hasObserverMasters ? 3 : 2) * syncTime
+        if availability.commits.last?.count != checker.history.entries.count {
+            availability.committedAt = now
+        }
         availability.commits.append((checker.history.entries.count, now))
         if now - availability.commits[0].time > 2 * (observerTime + Self.progressLimit) {
             availability.commits.removeFirst()
         }
         // Allow time after a change, because a process that has just resumed has not yet noticed
         // its expired timeouts.
-        guard checker.losses.isEmpty, now - availability.changedAt > Self.progressLimit
-        else { return }
-        for member in members where isServing(member) {
+        guard now - availability.changedAt > Self.progressLimit else { return }
+        for member in members
+        where isServing(member) && checker.replicas[member.index].forksSeen == checker.forkCount {
             let time = if case .observing = member.role { observerTime } else { syncTime }
             guard
                 let old = availability.commits.last(where: {

@@ -38,7 +38,7 @@ struct TreeModel {
     /// Local sessions that were upgraded to global ones.
     private(set) var upgraded = 0
     /// All global sessions that were ever created.
-    private var made: Set<SessionID> = []
+    private var made: [SessionID: Creation] = [:]
     /// The number of nodes that committed transactions have created and not deleted.
     private(set) var count = 0
     private let reusesXids: Bool
@@ -55,7 +55,10 @@ struct TreeModel {
 
     func ephemerals(of session: SessionID) -> [Path] { owned[session] ?? [] }
 
-    func wasMade(_ session: SessionID) -> Bool { made.contains(session) }
+    /// The timeout is in microseconds.
+    typealias Creation = (zxid: Zxid, timeout: Int64)
+
+    func creation(of session: SessionID) -> Creation? { made[session] }
 
     // MARK: Reading
 
@@ -97,18 +100,19 @@ struct TreeModel {
         let header = entry.header
         if case .error = entry.txn { return nil }
         if header.type == .deleteContainer { return apply(entry.txn, header) }
-        if case .createSession = entry.txn {
+        if case .createSession(let timeout) = entry.txn {
             if sessions[header.session] != nil {
                 return (.writtenOnce, "session \(header.session) is made twice")
             }
-            if !made.insert(header.session).inserted {
+            if made.updateValue((header.zxid, Int64(timeout) * 1000), forKey: header.session) != nil
+            {
                 return (.writtenOnce, "session \(header.session) is made again after its end")
             }
             if knowsLocalSessions { upgraded += 1 }
             sessions[header.session] = locals.removeValue(forKey: header.session) ?? 0
             return nil
         }
-        let isLocal = knowsLocalSessions && !made.contains(header.session)
+        let isLocal = knowsLocalSessions && made[header.session] == nil
         guard let last = sessions[header.session] ?? (isLocal ? locals[header.session] ?? 0 : nil)
         else {
             return (

@@ -66,6 +66,11 @@ package struct Violation: Hashable, Sendable {
         case safeQuorumServes = "SafeQuorumServes"
         /// A short fault disconnects no client of a member that keeps running.
         case hiccupsDisconnectNobody = "HiccupsDisconnectNobody"
+        /// A member that finds no leader closes its connections in time.
+        case clientsAreLetGo = "ClientsAreLetGo"
+        /// A client that can reach a healthy majority is answered or let go.
+        case clientsMakeProgress = "ClientsMakeProgress"
+        case slowDiskSlowsNobody = "SlowDiskSlowsNobody"
         case lagIsBounded = "LagIsBounded"
         case disconnectedBeforeExpiry = "DisconnectedBeforeExpiry"
 

@@ -39,27 +39,35 @@ enum KeeperWrite {
         }
     }
 
-    /// Whether the deletes of a recursive removal may make a multi's transaction exceed `limit` bytes.
-    /// The server then refuses the removal as too large.
-    static func mayExceed(_ limit: Int, _ writes: [KeeperWrite]) -> Bool {
-        // Upper bounds for the simulator's short paths, with each part's header.
-        let (header, create, other) = (48, 56, 20)
-        var (byteCount, exceeds) = (header, false)
+    /// Applies the parts of one transaction. A recursive removal fails if it would take the
+    /// transaction beyond `byteLimit`.
+    static func apply(_ writes: [KeeperWrite], to paths: inout [Path], byteLimit: Int)
+        throws(ZooKeeperError)
+    {
+        // The header, the number of parts and the digest; then each record without its path and data.
+        var byteCount = 48
+        let (create, delete, check) = (48, 12, 16)
         for write in writes {
+            let before = paths
+            try write.apply(to: &paths)
+            for path in before where !paths.contains(path) {
+                byteCount += delete + path.bytes.count
+            }
             switch write {
-            case .createIfNotExists(_, let data, _): byteCount += create + data.count
-            case .checkNotExists, .checkStat, .tryRemove: byteCount += other
-            case .removeRecursive(_, let count):
-                byteCount += other * (1 + Int(count))
-                exceeds = byteCount > limit
+            case .createIfNotExists(let path, let data, _):
+                byteCount += path.bytes.count + (paths == before ? check : create + data.count)
+            case .removeRecursive:
+                byteCount += check + 1
+                if paths != before, byteCount > byteLimit { throw .notEmpty }
+            case .checkNotExists, .checkStat, .tryRemove:
+                if paths == before { byteCount += check + 1 }
             }
         }
-        return exceeds
     }
 
     /// Applies the write to a list of existing paths. This model is independent of the server's
     /// code.
-    func apply(to paths: inout [Path]) throws(ZooKeeperError) {
+    private func apply(to paths: inout [Path]) throws(ZooKeeperError) {
         switch self {
         case .checkNotExists(let path): if paths.contains(path) { throw .nodeExists }
         case .checkStat(let path):

@@ -9,13 +9,14 @@ extension Simulator {
     /// Runs a client's next step.
     func act(_ client: SimulatedClient) {
         let think = 1 + client.random.below(knobs.thinkTime)
-        schedule(.client(client.index), in: min(Int64(think), client.timeout / 4))
+        schedule(.client(client.index), in: min(Int64(think), knobs.sessionTimeout / 4))
         switch client.phase {
         case .disconnected: client.connect(self)
         case .connecting, .greeting:
-            if now - client.connectedAt > client.timeout { client.drop(self) }
+            // The C client waits this long for a dead server, and this briefly for a close.
+            if now - client.connectedAt > client.timeout * 2 / 3 { client.drop(self) }
         case .closing:
-            if now - client.lastHeard > client.timeout { client.drop(self) }
+            if now - client.lastSent > min(client.timeout, 1_500_000) { client.drop(self) }
         case .established:
             let isSilent = now - client.lastHeard > client.timeout * 2 / 3
             if knobs.hasImpatientClients, now < faultsEnd, let oldest = client.pending.first,
@@ -30,7 +31,9 @@ extension Simulator {
             if isIdle(client) {
                 client.ping(self)
             } else if now < bulkLoadUntil, client.pending.isEmpty {
-                for _ in 0..<knobs.pipelineDepth { client.ask(client.makeLargeWrite(), self) }
+                for _ in 0..<knobs.pipelineDepth {
+                    client.ask(client.makeWrite(padding: Knobs.largeValueBytes), self)
+                }
             } else if isQuiet(for: client) || client.pending.count >= knobs.pipelineDepth {
                 if now - client.lastSent > client.timeout / 3 { client.ping(self) }
             } else {
@@ -41,7 +44,7 @@ extension Simulator {
 
     /// Whether a client sends only pings. In a load-only run, all clients are idle between bursts,
     /// so that the ensemble stays connected by heartbeats alone.
-    private func isIdle(_ client: SimulatedClient) -> Bool {
+    func isIdle(_ client: SimulatedClient) -> Bool {
         knobs.hasOnlyLoad
             ? ending == .faults && now >= bulkLoadUntil
             : knobs.hasIdleClient && client === clients.last
@@ -80,9 +83,14 @@ extension SimulatedClient: WireClient {
         guard phase == .connecting else { return }
         phase = .greeting
         wire?.session = session
-        asksForLocal = knobs.localSessions && !simulator.checker.history.model.wasMade(session)
+        asksForLocal =
+            knobs.localSessions && simulator.checker.history.model.creation(of: session) == nil
+        if knobs.variesTimeouts {
+            timeout = knobs.sessionTimeout * Int64(1 + random.below(knobs.timeoutSpread))
+        }
+        simulator.contract.asks(for: timeout, resuming: session)
         let request = ConnectRequest(
-            lastZxidSeen: lastZxidSeen, timeoutMilliseconds: knobs.sessionTimeoutMilliseconds,
+            lastZxidSeen: lastZxidSeen, timeoutMilliseconds: Int32(clamping: timeout / 1000),
             session: session, password: session == .none ? nil : session.password,
             readOnly: takesReadOnly)
         var frame = ByteBuffer()
@@ -110,7 +118,8 @@ extension SimulatedClient: WireClient {
     func disconnected(_ simulator: Simulator) {
         simulator.note("\(name) is disconnected")
         if knobs.hasOnlyHiccups, phase == .established, let end = wire?[.acceptor],
-            simulator.live(end.node, end.life) != nil
+            simulator.live(end.node, end.life) != nil,
+            pending.isEmpty || !hasLocalSession(in: simulator.checker.history.model)
         {
             simulator.fail(
                 .hiccupsDisconnectNobody,
@@ -211,6 +220,7 @@ extension SimulatedClient: WireClient {
         isReadOnly = response.readOnly == true
         if isReadOnly { simulator.statistics[.readOnlySessions] += 1 }
         if isNew {
+            simulator.contract.granted(timeout, to: response.session)
             let isLocal = knobs.localSessions && !isReadOnly
             simulator.statistics[isLocal ? .localSessions : .sessionsMade] += 1
         }
@@ -275,6 +285,7 @@ extension SimulatedClient: WireClient {
         simulator.note(
             "\(name) is answered \(header.xid): zxid \(header.zxid), error \(header.error)")
         try judge(operation, header, reader, simulator)
+        if operation.isWrite { service.answered(operation, of: name, in: simulator) }
         if operation.isWrite, header.error == 0, simulator.isHealed(since: operation.invokedAt) {
             hasWrittenSince = true
         }

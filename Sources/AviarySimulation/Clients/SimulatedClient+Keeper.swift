@@ -39,12 +39,9 @@ extension SimulatedClient {
         var expected = before
         var expectedFailure: ZooKeeperError?
         do throws(ZooKeeperError) {
-            for write in writes { try write.apply(to: &expected) }
+            try KeeperWrite.apply(writes, to: &expected, byteLimit: knobs.maximumFrameLength)
         } catch {
             (expected, expectedFailure) = (before, error)
-        }
-        if failure == .notEmpty, KeeperWrite.mayExceed(simulator.knobs.maximumFrameLength, writes) {
-            (expected, expectedFailure) = (before, .notEmpty)
         }
         if failure != expectedFailure || expected.sorted() != Self.paths(in: model, at: zxid) {
             simulator.fail(

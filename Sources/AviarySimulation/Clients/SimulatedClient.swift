@@ -21,6 +21,9 @@ final class SimulatedClient {
     var phase = Phase.disconnected
     var wire: Wire?
     var session = SessionID.none
+    /// The session timeout of the current connection, in microseconds.
+    var timeout: Int64
+    var service = ServiceChecker()
     /// Whether the client accepts a read-only server, and whether it is connected to such a server
     /// now.
     let takesReadOnly: Bool
@@ -48,6 +51,7 @@ final class SimulatedClient {
     init(_ index: Int, _ knobs: Knobs, seed: UInt64) {
         self.index = index
         self.knobs = knobs
+        timeout = knobs.sessionTimeout
         random = SeededRandom(seed: seed)
         takesReadOnly = random.below(2) == 0
     }
@@ -59,7 +63,10 @@ final class SimulatedClient {
         phase == .established || phase == .closing ? session : nil
     }
 
-    var timeout: Int64 { Int64(knobs.sessionTimeoutMilliseconds) * 1000 }
+    /// Whether the session is still local, as far as the client has seen.
+    func hasLocalSession(in model: TreeModel) -> Bool {
+        knobs.localSessions && model.creation(of: session).map { lastZxidSeen < $0.zxid } ?? true
+    }
 
     // MARK: Workload
 
@@ -96,8 +103,8 @@ final class SimulatedClient {
         }
     }
 
-    func makeLargeWrite() -> ClientOperation.Request {
-        let padding = repeatElement(UInt8(ascii: "."), count: Knobs.largeValueBytes)
+    func makeWrite(padding count: Int) -> ClientOperation.Request {
+        let padding = repeatElement(UInt8(ascii: "."), count: count)
         return .setData(TreeModel.sequenceParent, data: data() + padding)
     }
 

@@ -51,6 +51,9 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     case forgetsLeaderList = "forgets-leader-list"
     case forgetsMoves = "forgets-moves"
     case skipsSettling = "skips-settling"
+    case holdsWithoutLeader = "holds-without-leader"
+    case trustsNegotiatedTimeout = "trusts-negotiated-timeout"
+    case holdsLocalWrites = "holds-local-writes"
 
     /// The rules of the protocol that this bug turns off.
     var safeguards: Set<Safeguard> {
@@ -66,6 +69,9 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .lagsWithoutLimit: [.lagLimit]
         case .servesWithoutEcho: [.lagReports]
         case .appliesBacklogAtOnce: [.commitBatches]
+        case .holdsWithoutLeader: [.searchLimit]
+        case .trustsNegotiatedTimeout: [.loggedTimeout]
+        case .holdsLocalWrites: [.localWrites]
         default: []
         }
     }
@@ -102,7 +108,7 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .backsAnyCandidate: "voters treat a restored member as empty, and elect it by epoch"
         case .ignoresGaps: "a member serves though the middle of its log is missing"
         case .ignoresLostTails: "a member votes though its log ends before what it has committed"
-        case .waitsForOwnDisk: "a leader commits nothing while its own disk hangs"
+        case .waitsForOwnDisk: "a member applies nothing before its own disk has it"
         case .lagsWithoutLimit: "a learner keeps serving however far it falls behind"
         case .servesWithoutEcho: "a learner keeps clients whose pings do not reach the leader"
         case .waitsForSnapshots: "a leader reads its log for a learner only after its snapshot"
@@ -115,6 +121,11 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .purgesNeededLog: "a leader purges the log that a joining learner still needs"
         case .forgetsMoves: "a member resubmits the writes of a session that has moved"
         case .skipsSettling: "a member resubmits writes that its previous link has delivered"
+        case .holdsWithoutLeader:
+            "a member that is cut off holds its clients for as long as is safe"
+        case .trustsNegotiatedTimeout:
+            "a member holds a client beyond the bound of its logged timeout"
+        case .holdsLocalWrites: "a member holds a local session that has writes in flight"
         case .forgetsLeaderList:
             "a member assumes that its last leader had the voters that its file has now"
         }

@@ -19,6 +19,7 @@ extension Simulator {
         let epochs = Self.epochFiles(of: member.disk.cachedImage)
         // The process was killed, and the kernel has since flushed the page cache to disk.
         var image = SimulatedDisk.Image(files: member.disks.flatMap(\.cachedImage.files))
+        let lineage = image.files.first { $0.name == LineageFile.name }?.bytes
         let inUse = image.files.indices.filter {
             !image.files[$0].bytes.isEmpty && !image.files[$0].name.hasPrefix("replaced.")
         }
@@ -31,6 +32,9 @@ extension Simulator {
             damage(choices[random.below(choices.count)], in: &image, of: member.id)
         }
         member.image = image
+        if image.files.first(where: { $0.name == LineageFile.name })?.bytes != lineage {
+            checker.damagedLineages.insert(index)
+        }
         let summary = try? LineageFile.load(last: .zero, in: SimulatedFiles(disk: member.disk))
         member.damage = summary?.committed ?? .zero
         member.wasDamaged = true

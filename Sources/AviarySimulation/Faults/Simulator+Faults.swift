@@ -18,6 +18,7 @@ extension Simulator {
         if knobs.losesDisks, oneIn(5) { return changeDisks() }
         if knobs.damagesFiles, oneIn(4) { return damageSomebody() }
         if knobs.transfersLeader, oneIn(4), let leader { return transferLeadership(from: leader) }
+        if knobs.reordersSectors, oneIn(3) { return tearBatch() }
         if knobs.realTimeouts, oneIn(3) { return beginGrayFailure() }
         if knobs.syncsOften, oneIn(3), let leader { return depose(leader, until: faultEnd) }
         if knobs.killsProcesses, oneIn(4) { return killEverybody() }
@@ -99,6 +100,21 @@ extension Simulator {
         note("all processes are killed")
         for index in members.indices { kill(index) }
         isPowerFailing = true
+    }
+
+    /// Lets a batch of several sectors gather on one disk or on all, and then fails their power.
+    private func tearBatch() {
+        let (victim, delay) = (
+            oneIn(3) ? nil : random.below(members.count), min(knobs.tick, 400_000)
+        )
+        guard now + delay < faultsEnd else { return }
+        for member in members where victim ?? member.index == member.index {
+            member.diskStalledUntil = max(member.diskStalledUntil, now + delay + 1)
+        }
+        for client in clients where client.phase == .established && !isIdle(client) {
+            for _ in 0..<4 { client.ask(client.makeWrite(padding: 250), self) }
+        }
+        schedule(.crash(victim), in: delay)
     }
 
     /// All machines lose power at once.
@@ -231,12 +247,16 @@ extension Simulator {
             ("a full disk", \.diskFullUntil), ("a slow link", \.linkSlowUntil),
             ("a blocked quorum port", \.portBlockedUntil),
         ]
-        let (name, until) = faults[random.below(faults.count)]
+        // These are too fast for any timeout to notice them.
+        let slowness: Int64? =
+            oneIn(3) ? [20_000, 100_000, 200_000, 500_000][random.below(4)] : nil
+        let (name, until) = faults[slowness == nil ? random.below(faults.count) : 1]
         // A slow link affects learners, so do not favour the leader. It lasts until all faults end,
         // because its backlog takes a while to build up.
         let isLink = until == \.linkSlowUntil
         let member = members[(!isLink && oneIn(2) ? leader : nil) ?? random.below(members.count)]
         member[keyPath: until] = max(member[keyPath: until], isLink ? faultsEnd : faultEnd)
+        if until == \.diskSlowUntil { member.diskSlowness = slowness ?? 2_000_000 }
         note("\(member.id) has \(name) until \(Journal.milliseconds(member[keyPath: until]))")
     }
 
@@ -272,6 +292,10 @@ extension Simulator {
     /// Checks the progress of the run's final phase.
     func inspect() {
         schedule(.inspect, in: knobs.tick)
+        // The members that lost data may be a quorum of a configuration that was proposed since.
+        if checker.replicas.contains(where: { $0.damagedLog != nil }), areRecoveringAQuorum() {
+            checker.hadLostQuorum = true
+        }
         switch ending {
         case .faults, .done: break
         case .healed(let limit):

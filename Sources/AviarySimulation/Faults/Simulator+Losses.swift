@@ -21,6 +21,9 @@ extension Simulator {
     func changeDisks() {
         let index = random.below(members.count)
         guard mayLoseData(of: index) else { return }
+        guard knobs.breaksAssumptions else {
+            return replaceDisk(of: index, by: oneIn(4) ? .setAside : .empty)
+        }
         if knobs.reconfigures {
             return replaceDisk(of: index, by: [.empty, .setAside, .foreign][random.below(3)])
         }
@@ -167,7 +170,7 @@ extension Simulator {
     /// data never form a quorum of any configuration that a member uses, or would use after losing
     /// its disk.
     func mayLoseData(of index: Int) -> Bool {
-        guard knobs.reconfigures else { return true }
+        guard knobs.reconfigures || !knobs.breaksAssumptions else { return true }
         if members.contains(where: \.hasOtherHistory) { return false }
         return !areRecoveringAQuorum(with: index)
     }

@@ -39,6 +39,7 @@ extension Simulator {
         }
     }
 
+    /// Whether a fault of the second tier has occurred.
     var mayHaveTwoHistories: Bool { checker.mayHaveForked || hadOtherHistory }
 
     /// Acts as the operator when the faults are over and some members still do not serve. If the
@@ -48,11 +49,6 @@ extension Simulator {
     ///
     /// - Returns: whether the operator did anything.
     func keepsOneHistory() -> Bool {
-        // The members that lost data may have become a quorum of a configuration that was proposed
-        // just after the loss.
-        if members.contains(where: { $0.server?.state.repair != nil }), areRecoveringAQuorum() {
-            checker.hadLostQuorum = true
-        }
         guard mayHaveTwoHistories, statistics[.interventions] < Self.maximumInterventions else {
             return false
         }
@@ -168,6 +164,7 @@ extension Simulator {
         case .rollback: statistics[.lossesByRollback] += 1
         }
         contract = ClientChecker()
+        availability.commits.removeAll()
         for client in clients { client.beginAnew(self) }
     }
 }

@@ -10,7 +10,7 @@ extension Knobs {
         settings.tickTimeMilliseconds = tickMilliseconds
         settings.minimumSessionTimeoutMilliseconds = Int32(clamping: 2 * tickMilliseconds)
         settings.maximumSessionTimeoutMilliseconds = Int32(
-            clamping: Int64(max(20, sessionTicks)) * tickMilliseconds)
+            clamping: Int64(max(20, sessionTicks * timeoutSpread)) * tickMilliseconds)
         settings.maximumFrameLength = maximumFrameLength
         settings.maximumTransactionBytes = maximumTransactionBytes
         settings.snapCount = snapCount
@@ -162,6 +162,8 @@ extension Knobs {
             ("reconfiguresAtRandom", reconfiguresAtRandom), ("hasSlowClients", hasSlowClients),
             ("holdsConnections", holdsConnections), ("hasOnlyHiccups", hasOnlyHiccups),
             ("reusesXids", reusesXids), ("hasImpatientClients", hasImpatientClients),
+            ("variesTimeouts", variesTimeouts), ("hasSilentMachines", hasSilentMachines),
+            ("breaksAssumptions", breaksAssumptions),
         ]
         let habits = ApacheHabit.allCases.map { ($0.rawValue, self.habits.contains($0)) }
         return counts.map { (name: $0.0, value: String($0.1)) }

@@ -105,6 +105,13 @@ package struct Knobs: Sendable {
     var reusesXids = false
     /// Whether clients soon give up a silent server, which does not notice that.
     var hasImpatientClients = false
+    /// Whether a client asks for another session timeout on each connection.
+    var variesTimeouts = false
+    /// Whether a member that is down leaves its clients' connection attempts unanswered.
+    var hasSilentMachines = false
+    /// Whether random faults may be of the second tier: rolled-back disks, foreign disks, and a
+    /// majority that loses its data.
+    var breaksAssumptions = true
     /// When the clients start. Until then the ensemble has no transaction.
     var firstClientAt = 0
     /// Whether observers connect to followers instead of the leader.
@@ -287,6 +294,16 @@ package struct Knobs: Sendable {
         if random.below(3) == 0, !realTimeouts { (sessionTicks, historyLimit) = (60, 100) }
     }
 
+    /// Draws how clients differ, and the tier of faults.
+    mutating func drawClients(_ random: inout SeededRandom) {
+        variesTimeouts = random.below(2) == 0
+        hasSilentMachines = realTimeouts && !hasOnlyLoad && random.below(3) == 0
+        breaksAssumptions = random.below(3) == 0
+    }
+
+    /// The longest session timeout, as a multiple of `sessionTicks`.
+    var timeoutSpread: Int { variesTimeouts ? 4 : 1 }
+
     /// Sets up a site with sessions of 30 s, whose log reaches back further than any fault.
     mutating func useOnlyHiccups() {
         useRealTimeouts(tick: 2_000_000)
@@ -296,7 +313,7 @@ package struct Knobs: Sendable {
             false, false, false, false, false
         )
         (losesDisks, damagesFiles, diskFaults, reordersSectors) = (false, false, false, false)
-        (leaderServes, readOnlyMode, localSessions) = (true, false, localSessions && observers == 0)
+        (leaderServes, readOnlyMode) = (true, false)
         (readsLog, batchBytes, snapCount, logSizeLimitBytes) = (true, 2 << 20, 100_000, 0)
     }
 
@@ -346,9 +363,8 @@ package struct Knobs: Sendable {
 
     var tickMilliseconds: Int64 { tick / 1000 }
     var members: Int { voters + observers }
-    var sessionTimeoutMilliseconds: Int32 {
-        Int32(clamping: tickMilliseconds * Int64(sessionTicks))
-    }
+    /// The shortest session timeout.
+    var sessionTimeout: Int64 { tickMilliseconds * 1000 * Int64(sessionTicks) }
     /// How long an ensemble without faults may take to serve again, in microseconds.
     var recoveryLimit: Int64 {
         (6 * (initLimit + syncLimit) + 4 * maximumNotificationTicks + 4 * Int64(sessionTicks))

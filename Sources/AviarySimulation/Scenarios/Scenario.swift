@@ -35,6 +35,7 @@ package struct Scenario: Sendable {
         case mute(Target, for: Int64)
         case cut(Int, Int, for: Int64)
         case stallDisk(Target, for: Int64)
+        case slowDisk(Target, for: Int64)
         case failPower
         case stop(Target, for: Int64)
         case block(from: Int, to: Int, for: Int64)
@@ -161,6 +162,7 @@ extension Scenario.Fault {
         case ("throttle", let target?) where words.count == 4: self = .throttle(target, for: time)
         case ("mute", let target?) where words.count == 4: self = .mute(target, for: time)
         case ("stall", let target?) where words.count == 4: self = .stallDisk(target, for: time)
+        case ("slow", let target?) where words.count == 4: self = .slowDisk(target, for: time)
         case ("stop", let target?) where words.count == 4: self = .stop(target, for: time)
         case ("block", .member(let one)?) where words.count == 5:
             guard let other = Int(words[2]), other > 0 else { return nil }

@@ -24,6 +24,9 @@ extension Simulator {
             guard let index = find(target) else { return }
             statistics[.diskStalls] += 1
             members[index].diskStalledUntil = now + length
+        case .slowDisk(let target, let length):
+            guard let index = find(target) else { return }
+            (members[index].diskSlowUntil, members[index].diskSlowness) = (now + length, 100_000)
         case .depose(let target, let length):
             if let index = find(target) { depose(index, until: now + length) }
         case .throttle(let target, let length):
@@ -99,6 +102,8 @@ extension Knobs {
             "reconfiguresAtRandom": \.reconfiguresAtRandom, "hasSlowClients": \.hasSlowClients,
             "holdsConnections": \.holdsConnections, "hasOnlyHiccups": \.hasOnlyHiccups,
             "reusesXids": \.reusesXids, "hasImpatientClients": \.hasImpatientClients,
+            "variesTimeouts": \.variesTimeouts, "hasSilentMachines": \.hasSilentMachines,
+            "breaksAssumptions": \.breaksAssumptions,
         ]
     }
 

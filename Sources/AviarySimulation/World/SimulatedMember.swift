@@ -31,6 +31,10 @@ final class SimulatedMember {
     var diskStalledUntil: Int64 = 0
     var diskFaultsUntil: Int64 = 0
     var diskSlowUntil: Int64 = 0
+    /// The time that each operation takes until `diskSlowUntil`.
+    var diskSlowness: Int64 = 0
+    /// When the member last ran again after a pause.
+    var resumedAt: Int64 = 0
     var diskFullUntil: Int64 = 0
     /// The time until which the link from the leader to this member is slow, and builds up a
     /// backlog.
@@ -182,6 +186,9 @@ final class LiveServer {
     /// When a learner last asked to resume each session, unless that was refused.
     var lastRevalidation: [SessionID: Int64] = [:]
     var leadsSince: Int64 = 0
+    var roleSince: Int64 = 0
+    /// Whether this server has sent or received a leader's epoch since its role last changed.
+    var hasMetLeader = false
     /// Sessions from earlier epochs whose clients have not connected to this leader or its
     /// learners.
     var inherited: Set<SessionID> = []

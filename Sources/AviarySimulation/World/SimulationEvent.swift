@@ -29,6 +29,8 @@ enum SimulationEvent {
     case client(Int)
     // Events that the simulator itself triggers.
     case injectFault
+    /// A member loses power; nil for all members.
+    case crash(Int?)
     /// The scenario's fault with this index.
     case scripted(Int)
     case inspect
@@ -59,6 +61,7 @@ enum SimulationEvent {
         case .listen: 21
         case .probe: 22
         case .writable: 23
+        case .crash: 24
         }
     }
 
@@ -75,7 +78,7 @@ enum SimulationEvent {
             .writable(let wire):
             wire[.acceptor].node
         case .arrive(let wire, let side): wire[side].node
-        case .resume, .dialed, .client, .injectFault, .scripted, .inspect, .probe: nil
+        case .resume, .dialed, .client, .injectFault, .crash, .scripted, .inspect, .probe: nil
         }
     }
 }

@@ -108,22 +108,23 @@ extension Simulator {
     /// Whether a client that was last heard from at `time` still counts as continuously active. The
     /// limit is well below the session timeout, which allows for clock drift.
     private func isRecent(_ time: Int64) -> Bool {
-        now - time <= Int64(knobs.sessionTimeoutMilliseconds) * 1000 / 6
+        now - time <= knobs.sessionTimeout / 6
     }
 
     /// Checks that no other member still serves or holds an expiring session whose client has been continuously
     /// active for a whole timeout.
-    private func checkDisconnected(_ session: SessionID, timeout: Int64) {
+    private func checkDisconnected(_ session: SessionID, timeout: Int64, by leader: Int) {
         // Disconnection before expiry is guaranteed only for session timeouts of 2.6 s or more
         // (docs/guarantees.md, section 2).
-        guard knobs.realTimeouts, timeout >= 3_000_000, !mayHaveTwoHistories,
+        guard knobs.realTimeouts, timeout >= 3_000_000,
             let wire = clients.first(where: { $0.establishedSession == session })?.wire,
             let contactPeriod = wire.contactPeriod, isRecent(contactPeriod.upperBound),
             contactPeriod.lowerBound <= now - timeout,
             !wire[.acceptor].isGone
         else { return }
         let member = members[wire[.acceptor].node]
-        guard member.pausedUntil == nil, let role = member.role, role != .leading
+        guard member.pausedUntil == nil, let role = member.role, role != .leading,
+            checker.goTogether(leader, member.index)
         else { return }
         fail(.disconnectedBeforeExpiry, "\(member.id) still serves \(session), which expires")
     }
@@ -158,13 +159,13 @@ extension Simulator {
         // The session timeouts of external clients are unknown here.
         if knobs.hasExternalClients { return }
         let member = members[server.member]
-        let timeout = Int64(knobs.sessionTimeoutMilliseconds) * 1000
+        let timeout = contract.shortestTimeouts[session] ?? knobs.sessionTimeout
         let lastContact = max(
             server.lastContact[session] ?? 0, server.lastRevalidation[session] ?? 0,
             server.leadsSince)
         let silence = member.clock.monotonic(at: now) - member.clock.monotonic(at: lastContact)
         note("\(member.id) lets \(session) expire, silent for \(silence / 1000) ms")
-        checkDisconnected(session, timeout: timeout)
+        checkDisconnected(session, timeout: timeout, by: server.member)
         if silence + 1000 < timeout {
             fail(
                 .expiredOnlyIfSilent,

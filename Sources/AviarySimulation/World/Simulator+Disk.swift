@@ -17,7 +17,8 @@ extension Simulator {
     private func diskDelay(of server: LiveServer) -> Int64 {
         let stall = members[server.member].diskStalledUntil - now
         let usual = oneIn(30) ? upTo(10 * Int64(knobs.diskDelay)) : upTo(Int64(knobs.diskDelay))
-        let slowness = min(2_000_000, members[server.member].diskSlowUntil - now)
+        let slowness = min(
+            members[server.member].diskSlowness, members[server.member].diskSlowUntil - now)
         return max(stall, slowness, usual)
     }
 

@@ -16,6 +16,7 @@ extension Simulator {
             if case .revalidated(let session, false) = message {
                 server.lastRevalidation[session] = nil
             }
+            if case .leaderInfo = message { server.hasMetLeader = true }
             if case .newLeader(let zxid, _) = message, !server.isMaster {
                 checker.leads(zxid.epoch, by: server.member)
             }
@@ -210,6 +211,9 @@ extension Simulator {
             return send(bytes, from: .acceptor, on: wire)
         }
         for message in acknowledging(message, on: wire) { message.write(to: &bytes) }
+        if case .ack(let zxid, _) = message, zxid.beginsEpoch {
+            checker.acknowledges(zxid.epoch, of: wire[.acceptor].node, by: server.member)
+        }
         addForeign(message, to: &bytes)
         enqueue(bytes, from: .initiator, on: wire)
         if case .ping(let zxid, _) = message, zxid.round == nil {
@@ -293,6 +297,7 @@ extension Simulator {
 
     private func count(_ message: LeaderMessage, to server: LiveServer) {
         switch message {
+        case .leaderInfo: server.hasMetLeader = true
         case .diff: statistics[.diffs] += 1
         case .trunc: statistics[.truncs] += 1
         case .snap: statistics[.snaps] += 1

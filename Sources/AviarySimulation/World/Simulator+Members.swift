@@ -158,7 +158,7 @@ extension Simulator {
         let member = members[index]
         if let until = member.pausedUntil, until <= now {
             note("\(member.id) runs on")
-            member.pausedUntil = nil
+            (member.pausedUntil, member.resumedAt) = (nil, now)
         }
         while !member.isStopped(at: now), let next = member.backlog.popFirst() { perform(next) }
     }
@@ -187,7 +187,7 @@ extension Simulator {
         }
         let role = server.core.role
         if role != before {
-            server.touched = []
+            (server.touched, server.roleSince, server.hasMetLeader) = ([], now, false)
             note("\(member.id) is \(role), was \(before); its tree is at \(server.last)")
         }
         server.core.checkProtocolInvariants()

@@ -33,7 +33,12 @@ extension Simulator {
             if cutEnd < timeout { return schedule(.opened(wire), at: cutEnd + upTo(knobs.tick)) }
             return refuse(wire, in: timeout - now)
         }
-        guard let server = members[to].server else { return refuse(wire, in: upTo(1000)) }
+        guard let server = members[to].server else {
+            guard knobs.hasSilentMachines, case .client = wire.purpose else {
+                return refuse(wire, in: upTo(1000))
+            }
+            return schedule(.opened(wire), in: 1_000_000)
+        }
         wire[.acceptor].life = server.life
         let isAccepted =
             switch wire.purpose {

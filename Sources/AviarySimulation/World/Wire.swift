@@ -127,6 +127,11 @@ final class Wire {
         _modify { yield &ends[side.rawValue] }
     }
 
+    /// Whether data that was due before this time is still on its way, as after a partition.
+    func isDelayed(since time: Int64) -> Bool {
+        pipes.contains { $0.segments.first?.at ?? .max < time }
+    }
+
     /// Both ends are closed.
     var isOver: Bool { ends[0].isGone && ends[1].isGone }
 }
