@@ -24,6 +24,17 @@ struct ClientSessionTests {
         #expect(bench.session.negotiatedTimeout == .seconds(9))
     }
 
+    @Test func `a session keeps the smallest timeout that it was granted`() throws {
+        var bench = try SessionBench()
+        bench.connect()
+        for (granted, kept) in [(10_000, 9), (6000, 6), (9000, 6)] as [(Int32, Int64)] {
+            bench.fail(.closed)
+            _ = bench.meetServer()
+            _ = bench.answerHandshake(timeout: granted)
+            #expect(bench.session.negotiatedTimeout == .seconds(kept))
+        }
+    }
+
     @Test func `the handshake timeout doubles with each round of servers`() throws {
         var bench = try SessionBench()
         bench.session.start(at: bench.now)

@@ -9,16 +9,11 @@ import Zab
 /// A follower with one client loses the link to its leader, and gets a new one.
 @Suite(.unit)
 struct HeldConnectionTests {
-    private let follower = Follower()
+    private let follower = HoldingFollower()
     private let client: TestClient
 
     init() throws {
-        follower.join()
-        follower.commit(.createSession(timeoutMilliseconds: 10_000), .createSession, cxid: 0)
-        client = try #require(follower.harness.connect())
-        client.shake(session: Follower.session, password: Follower.session.password)
-        follower.receive(.revalidated(Follower.session, isValid: true))
-        try #require(client.connectResponse() != nil)
+        client = try follower.resume(logged: 10_000, negotiated: 10_000)
     }
 
     @Test func `a held client's ping is answered only after the new leader answers a sync`() {
@@ -94,61 +89,29 @@ struct HeldConnectionTests {
         #expect(client.replies().isEmpty && client.isClosed)
     }
 
+    @Test func `a logged closeSession is answered after the writes before it`() {
+        let xids = [write(), client.send(.closeSession)]
+        follower.loseLeader()
+        follower.join()
+        follower.commit(.error(-110), .error, cxid: xids[0])
+        follower.commit(.closeSession(ephemerals: []), .closeSession, cxid: xids[1])
+        #expect(client.replies().isEmpty && !client.isClosed)
+        follower.receive(.sync)
+        #expect(client.replies().map(\.xid) == xids && client.isClosed)
+    }
+
+    @Test(arguments: [false, true])
+    func `a departed client's closeSession is submitted again unless the session has moved`(
+        hasMoved: Bool
+    ) {
+        _ = client.send(.closeSession)
+        client.disconnect()
+        follower.loseLeader()
+        follower.join()
+        if hasMoved { follower.commit(.error(-118), .error, cxid: TxnHeader.moveCxid) }
+        follower.receive(.sync)
+        #expect(follower.forwardedWrites() == (hasMoved ? [] : [TxnHeader.resubmittedCloseCxid]))
+    }
+
     private func write() -> Int32 { client.send(.create) { $0.writeCreate("/a") } }
-}
-
-/// Server 1, which follows server 3 in epoch 1.
-private final class Follower {
-    static let session = SessionID(5)
-    let harness = CoreHarness.member(1)
-    private var link = LinkID(0)
-    private var last = Zxid.zero
-
-    func join(logsMoves: Bool = true) {
-        for (voter, state) in [(2, .following), (3, .leading)] as [(Int64, Notification.State)] {
-            let vote = Notification(
-                state: state, leader: ServerID(3), zxid: last, electionEpoch: 1, peerEpoch: 1,
-                configuration: nil)
-            harness.step(.quorum(.vote(vote, from: ServerID(voter))))
-        }
-        harness.advance(milliseconds: 200)
-        link = LinkID(link.rawValue + 1)
-        harness.step(.quorum(.leaderConnected(link)))
-        var summary = LogSummary(logEndingWith: last, in: 1)
-        (summary.leaderTimeout, summary.logsMoves) = (1500, logsMoves)
-        receive(
-            .leaderInfo(zxid(1, 0), protocolVersion: LearnerInfo.currentProtocol, summary: summary),
-            .diff(last), .newLeader(zxid(1, 0), configuration: nil), .upToDate,
-            .echo(harness.now.monotonicMilliseconds))
-        #expect(harness.core.role == .following(ServerID(3)))
-    }
-
-    func loseLeader() {
-        harness.step(.quorum(.leaderLost(link)))
-        harness.peers.removeAll()
-    }
-
-    func receive(_ messages: LeaderMessage...) {
-        for message in messages {
-            harness.step(.quorum(.receivedFromLeader([message], link)))
-            harness.persist()
-        }
-    }
-
-    func commit(_ txn: Txn, _ code: OpCode, cxid: Int32) {
-        last = max(last, zxid(1, 0)).next
-        let entry = harness.entry(txn, code, session: Self.session, cxid: cxid, zxid: last)
-        receive(.proposal(last, entry), .commit(last))
-    }
-
-    /// The xids that were forwarded since the last call.
-    func forwardedWrites() -> [Int32] {
-        harness.saidToLeader().compactMap {
-            if case .request(let request) = $0, request.opCode != .sync {
-                request.cxid
-            } else {
-                nil
-            }
-        }
-    }
 }

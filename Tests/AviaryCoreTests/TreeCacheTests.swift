@@ -28,7 +28,7 @@ struct TreeCacheTests {
     }
 
     @Test(arguments: [(1, 0), (2, 0), (3, 400_000), (4, 300_000)] as [(UInt64, Int)])
-    func `a listing has the newest child first, whatever is cached`(seed: UInt64, limit: Int) throws
+    func `a listing has the oldest child first, whatever is cached`(seed: UInt64, limit: Int) throws
     {
         var random = SeededRandom(seed: seed)
         let harness = CoreHarness { $0.memoryLimitBytes = limit }
@@ -43,7 +43,7 @@ struct TreeCacheTests {
                 let name = String(repeating: "c", count: random.below(40)) + "\(round)"
                 if model[which].isEmpty { _ = client.create(parent) }
                 if client.create("\(parent)/\(name)")?.error == 0 {
-                    model[which].insert(name, at: 0)
+                    model[which].append(name)
                 }
             case 55..<75 where !model[which].isEmpty:
                 let name = model[which].remove(at: random.below(model[which].count))
@@ -114,9 +114,10 @@ struct TreeCacheTests {
         let client = harness.client()
         fill("/p", client)
         for _ in 0..<2 { _ = client.children("/p") }
-        for number in 0..<5 { _ = client.delete("/p/child-\(1000 + number)") }
+        // The search begins at the oldest name, and the newest needs none.
+        for number in 0..<5 { _ = client.delete("/p/child-\(1098 - number)") }
         #expect(harness.core.tree.cacheBytes > 1400)
-        for number in 5..<15 { _ = client.delete("/p/child-\(1000 + number)") }
+        for number in 5..<15 { _ = client.delete("/p/child-\(1098 - number)") }
         #expect(harness.core.tree.cacheBytes == 0)
     }
 
@@ -126,7 +127,7 @@ struct TreeCacheTests {
         fill("/p", client)
         let before = try names(in: client.children("/p"))
         for name in ["x", "y"] { _ = owner.create("/p/\(name)", flags: 1) }
-        #expect(try names(in: client.children("/p")) == ["y", "x"] + before)
+        #expect(try names(in: client.children("/p")) == before + ["x", "y"])
         owner.send(.closeSession)
         #expect(try names(in: client.children("/p")) == before)
     }

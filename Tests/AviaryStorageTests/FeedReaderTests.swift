@@ -170,6 +170,29 @@ struct FeedReaderTests {
         #expect(member.refusal(of: cursor, from: lagging) == .behind)
     }
 
+    @Test func `a stream becomes current although the log always trails the tree`() throws {
+        let member = try StoredHistory(entries)
+        var now = Now(monotonicMilliseconds: 0, wallMilliseconds: 0)
+        var stream = FeedStream(.changes(.root), after: member.cursor(after: 30), at: now)
+        func follow(applied count: Int, after milliseconds: Int64) throws -> String {
+            let time = now.monotonicMilliseconds + milliseconds
+            now = Now(monotonicMilliseconds: time, wallMilliseconds: time)
+            var source = member.source(after: count)
+            source.logged = member.cursor(after: count - 1).zxid
+            var output: [UInt8] = []
+            for _ in 0..<10 where !stream.isIdle(with: source, at: now) {
+                output += try stream.next(
+                    source, at: now, snapshots: member.files, logs: member.files)
+            }
+            #expect(stream.isIdle(with: source, at: now))
+            return String(decoding: output, as: UTF8.self)
+        }
+        #expect(try follow(applied: 31, after: 100).isEmpty)
+        #expect(
+            try follow(applied: 32, after: 100).contains(#""timeMilliseconds":100,"current":true"#))
+        #expect(throws: FeedError.self) { try follow(applied: 32, after: 4000) }
+    }
+
     @Test func `a cursor survives as text, and no part or extension of it is a cursor`() throws {
         let cursor = FeedCursor(history: .max, zxid: Zxid(0x1_0000_0002), digest: 77)
         let text = cursor.description

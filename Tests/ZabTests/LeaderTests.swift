@@ -187,7 +187,7 @@ struct LeaderTests {
                 == [.disconnectLearner(one)])
     }
 
-    @Test func `H.4: a proposal is committed when a quorum has it, this server included`() {
+    @Test func `H.4: a proposal is committed when a quorum has synced it`() {
         var bench = leading()
         let next = proposal(zxid(2, 1))
         #expect(
@@ -202,6 +202,22 @@ struct LeaderTests {
         #expect(
             bench.fromLearner(.ack(more.zxid), link: 10)
                 == [.sendToLearner(.commit(more.zxid), one), .commit(upTo: more.zxid)])
+    }
+
+    @Test func `a leader commits ahead of its disk until the backlog fills the history's budget`() {
+        var bench = leading { $0.historyByteLimit = 3 * proposal(zxid(2, 1)).bytes.readableBytes }
+        _ = bench.meet(2, link: 11)
+        _ = bench.fromLearner(.ackEpoch(lastZxid: zxid(1, 2), currentEpoch: 1), link: 11)
+        _ = bench.fromLearner(.ack(zxid(2, 0)), link: 11)
+        for counter in 1...9 as ClosedRange<Int64> {
+            bench.step(.propose(proposal(zxid(2, counter))))
+            for link in [10, 11] as [UInt64] {
+                _ = bench.fromLearner(.ack(zxid(2, counter)), link: link)
+            }
+        }
+        #expect(bench.peer.lastApplied == zxid(2, 3))
+        #expect(bench.peer.commitPoint ?? .zero < zxid(2, 1))
+        #expect(bench.step(.persisted(zxid(2, 6))).contains(.commit(upTo: zxid(2, 9))))
     }
 
     /// Guards H.7 and H.27: nothing falls between the history and what is proposed meanwhile.

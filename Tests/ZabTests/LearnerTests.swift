@@ -182,13 +182,18 @@ struct LearnerTests {
                 == [.sendToLeader(.ack(zxid(2, 1), count: 2), link)])
     }
 
-    @Test func `H.4, ZOOKEEPER-4882: a follower applies a commit only after logging it`() {
+    @Test func `H.4, ZOOKEEPER-4882: a follower that is ahead of its log does not vote`() {
         var bench = serving()
         _ = bench.fromLeader(.proposal(proposal(zxid(2, 1))))
-        #expect(bench.fromLeader(.commit(zxid(2, 1))) == [])
-        #expect(
-            bench.step(.persisted(zxid(2, 1)))
-                == [.sendToLeader(.ack(zxid(2, 1)), link), .commit(upTo: zxid(2, 1))])
+        #expect(bench.fromLeader(.commit(zxid(2, 1))) == [.commit(upTo: zxid(2, 1))])
+        #expect(bench.peer.commitPoint ?? .zero < zxid(2, 1))
+        func isVote(_ effect: QuorumPeer.Effect) -> Bool {
+            if case .vote = effect { true } else { false }
+        }
+        bench.step(.leaderLost(link))
+        #expect(!bench.ordered.contains(where: isVote))
+        bench.step(.persisted(zxid(2, 1)))
+        #expect(bench.ordered.contains(where: isVote))
     }
 
     @Test func `H.28: a follower leaves its leader after a gap in the proposals`() {
@@ -215,8 +220,11 @@ struct LearnerTests {
         var bench = serving(isObserver: true)
         #expect(bench.peer.role == .observing(ServerID(3)))
         let next = proposal(zxid(2, 1))
-        #expect(bench.fromLeader(.inform(next.zxid, next.bytes)) == [.append(next)])
-        #expect(bench.step(.persisted(next.zxid)) == [.commit(upTo: next.zxid)])
+        #expect(
+            bench.fromLeader(.inform(next.zxid, next.bytes)) == [
+                .append(next), .commit(upTo: next.zxid),
+            ])
+        #expect(bench.step(.persisted(next.zxid)) == [])
         #expect(bench.fromLeader(.proposal(proposal(zxid(2, 2)))) == [])
     }
 

@@ -40,6 +40,18 @@ struct TimeoutTests {
                 + settings.finalizeWait < 3000)
     }
 
+    @Test(
+        arguments: [(2400, 2200, 2200), (4800, 1400, 2800), (40_000, 0, 3000)]
+            as [(Int32, Int64, Int64)])
+    func `after a silent leader the grace period covers the longest hold`(
+        timeout: Int32, killed: Int64, silent: Int64
+    ) {
+        #expect(ExpiryGrace(overlap: 3000).milliseconds(forTimeout: timeout) == killed)
+        #expect(
+            ExpiryGrace(overlap: 3000, searchLimit: 3000).milliseconds(forTimeout: timeout)
+                == silent)
+    }
+
     /// A leader without a timeout of its own serves until `syncLimit`, so leaving it earlier is unsafe.
     @Test(arguments: [(1500, 1500), (4000, 4000), (nil, 10_000)] as [(Int64?, Int64)])
     func `a follower waits as long as its leader may keep serving`(announced: Int64?, wait: Int64) {

@@ -7,7 +7,7 @@ import unittest
 
 from harness import QUICK_JVM, rawclient
 from harness.cshell import needs_cli
-from harness.deployment import routes, wait
+from harness.deployment import DeploymentCase, routes, wait
 from harness.marks import needs_apache_39, needs_curator, needs_kazoo, only_in_full
 from harness.secured import DEFAULT_TIMEOUTS, SecuredCase, reconfigure
 from harness.witnesses import KINDS, Witness
@@ -154,6 +154,40 @@ class Minority(FailoverCase):
                 self.assertRaises(ConnectionError, client.create, "/cut-off")
                 moved = self.new_leader(*self.others(isolated)).client(session=client.session)
                 self.assertEqual(client.session, moved.session)
+
+
+class LongSessions(DeploymentCase):
+    host_count = 4
+
+    def test_a_member_that_is_cut_off_lets_go_when_no_leader_is_likely(self):
+        observer = self.hosts[3]
+        observer.line = observer.line.replace(";", ":observer;")
+        self.deploy("maxSessionTimeout=120000")
+        for mode in ("observer", "follower", "leader"):
+            isolated = next(host for host in self.serving() if host.mode() == mode)
+            others = [host for host in self.hosts if host is not isolated]
+            client = isolated.client(timeout_milliseconds=120_000, limit=20)
+            with self.dropping(routes(isolated, others)):
+                self.assertRaises(ConnectionError, client.create, "/cut-off")
+                self.assertEqual(client.session, self.new_leader(*others).client(session=client.session).session)
+            self.serving()
+            self.assertEqual(1, isolated.monitored("no_leader_election_disconnects_total"))
+            self.assertIn("no leader was found in time", isolated.log_text())
+
+
+class Closing(FailoverCase):
+    def test_a_close_survives_the_election_although_its_client_has_gone(self):
+        leader, *followers = self.deploy("maxSessionTimeout=600000")
+        # One of these members becomes the leader, and the other follows it.
+        clients = [host.client(timeout_milliseconds=600_000) for host in followers]
+        for client in clients:
+            client.create("/lock", flags=rawclient.EPHEMERAL | rawclient.SEQUENCE)
+        with self.dropping(routes(leader, followers)):
+            for client in clients:
+                client.send(rawclient.CLOSE_SESSION)
+                client.socket.close()
+            successor = self.new_leader(*followers)
+            wait(lambda: not successor.nodes(), "that the locks are released")
 
 
 class Settings(FailoverCase):
