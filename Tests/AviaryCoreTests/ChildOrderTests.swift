@@ -68,7 +68,9 @@ struct ChildOrderTests {
     func `a snapshot's order does not matter`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         let names = Set((0..<300).map { _ in name(&random) }).sorted()
-        let children: [Child] = names.map { (Int64(random.below(20)), $0) }
+        let children: [Child] = names.map {
+            (Int64(random.below(Int(seed))) << 32 | Int64(random.below(Int(seed))), $0)
+        }
         for order in [children.shuffled(using: &random), children.sorted { $0 > $1 }] {
             expectOrder(of: children, in: loaded(order))
         }

@@ -73,12 +73,12 @@ extension NodeTable {
         }
         keys.reverse()
         sort(&keys)
-        for key in keys {
-            self[key.id].previousSibling = previous
-            if previous == .none { first = key.id } else { self[previous].nextSibling = key.id }
-            previous = key.id
+        if previous == .none { first = keys[0].id } else { self[previous].nextSibling = keys[0].id }
+        for index in keys.indices {
+            self[keys[index].id].link(
+                after: previous, before: index + 1 < keys.count ? keys[index + 1].id : .none)
+            previous = keys[index].id
         }
-        self[previous].nextSibling = .none
         self[first].previousSibling = previous
         _ = self[parent].changeChildren(by: 0, first: first)
     }
@@ -88,10 +88,7 @@ extension NodeTable {
     private func sort(_ keys: inout [SortKey]) {
         var runs = [(range: keys.indices, nameOffset: 0)]
         while let (range, offset) = runs.popLast() {
-            unsafe keys.withUnsafeMutableBufferPointer { all in
-                var part = unsafe UnsafeMutableBufferPointer(rebasing: all[range])
-                unsafe part.sort { $0.value < $1.value }
-            }
+            Self.sortByValue(&keys, range)
             var start = range.lowerBound
             while start < range.upperBound {
                 var end = start + 1
@@ -101,6 +98,39 @@ extension NodeTable {
                 }
                 start = end
             }
+        }
+    }
+
+    /// A radix sort from the highest bits that differ. Comparisons of random keys would mostly
+    /// mispredict their branches.
+    private static func sortByValue(_ keys: inout [SortKey], _ range: Range<Int>) {
+        guard range.count > 24 else {
+            for var index in range.dropFirst() {
+                while index > range.lowerBound, keys[index].value < keys[index - 1].value {
+                    keys.swapAt(index, index - 1)
+                    index -= 1
+                }
+            }
+            return
+        }
+        let (unsorted, sample) = (Array(keys[range]), keys[range.lowerBound].value)
+        let differences = unsorted.reduce(0) { $0 | ($1.value ^ sample) }
+        if differences == 0 { return }
+        let width = min(11, Int.bitWidth - range.count.leadingZeroBitCount)
+        let shift = max(0, Int64.bitWidth - differences.leadingZeroBitCount - width)
+        func digit(_ key: SortKey) -> Int { (Int(key.value ^ .min) &>> shift) & (1 &<< width - 1) }
+        var ends = [Int](repeating: 0, count: 1 << width)
+        for key in unsorted { ends[digit(key)] += 1 }
+        var start = range.lowerBound
+        for index in ends.indices { start += exchange(&ends[index], with: start) }
+        for key in unsorted {
+            keys[ends[digit(key)]] = key
+            ends[digit(key)] += 1
+        }
+        start = range.lowerBound
+        for end in ends {
+            if end - start > 1 { sortByValue(&keys, start..<end) }
+            start = end
         }
     }
 

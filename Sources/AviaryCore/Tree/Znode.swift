@@ -196,6 +196,10 @@ struct Znode: Sendable {
         set { extras[0].ownerIndex = UInt32(newValue) }
     }
 
+    mutating func link(after previous: NodeID, before next: NodeID) {
+        (previousSibling, nextSibling) = (previous, next)
+    }
+
     /// Records all children of a loaded node at once.
     mutating func setChildren(first: NodeID, count: Int32, descendants: Int32) {
         changeExtras {
