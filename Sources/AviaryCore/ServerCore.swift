@@ -152,9 +152,7 @@ package struct ServerCore: ~Copyable, Sendable {
             expectHandOver(before: event)
             drive(event)
         case .deadlinePassed:
-            if !holder.isEmpty {
-                holder.closeOverdue(hasFoundLeader: peer.hasFoundLeader, &connections, &context)
-            }
+            holder.closeOverdue(peer, &connections, &context)
             connections.closeSessionless(&context)
             database.sweepAbandonedWatches(&connections, &context)
             connections.sweepBacklogs(&context)

@@ -100,17 +100,19 @@ struct ConnectionHolder: Sendable {
     /// Closes all connections if no leader is likely, and otherwise those whose clients need the
     /// remaining time to move.
     mutating func closeOverdue(
-        hasFoundLeader: Bool, _ connections: inout ConnectionTable, _ context: inout StepContext
+        _ peer: borrowing QuorumPeer, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
     ) {
         let time = context.now.monotonicMilliseconds
-        guard deadline(hasFoundLeader: hasFoundLeader) <= time else { return }
-        let isSearchOver = !hasFoundLeader && searchDeadline <= time
+        guard !isEmpty, deadline(hasFoundLeader: peer.hasFoundLeader) <= time else { return }
+        let isSearchOver = !peer.hasFoundLeader && searchDeadline <= time
+        let cause: HoldFailure = peer.isWaitingForDisk ? .diskFailed : .noLeader
         firstDeadline = .max
         for slot in all(in: connections).map(\.connection.slot) {
             let end = connections[slot].flow.heldUntil ?? time
             if isSearchOver || end <= time {
                 connections.close(
-                    slot, .roleChanged(isSearchOver ? .noLeader : .sessionTimeout), &context)
+                    slot, .roleChanged(isSearchOver ? cause : .sessionTimeout), &context)
             } else {
                 firstDeadline = min(firstDeadline, end)
             }

@@ -132,7 +132,7 @@ extension ConnectionEnd {
         switch self {
         case .sessionOver, .movedOn, .barred, .shed: kind
         case .roleChanged(let reason):
-            "closed a client's connection in a change of leader: \(reason.explanation) (\(reason.rawValue))"
+            "closed a client's connection instead of holding it: \(reason.explanation) (\(reason.rawValue))"
         case .leaderLagging(let milliseconds):
             "closed a client's connection before its session can expire: the link to the leader lags by "
                 + "\(milliseconds) ms; the client may use another server"
