@@ -19,7 +19,7 @@ package struct BackupCommand: AsyncParsableCommand {
             aviary backup --follow <out> [--keep <duration>] [--server <host:port,…>] [--json]
             """,
         discussion: """
-            The backup contains every write that its server had acknowledged before the command started; \
+            A backup that is in sync contains every write that its server had acknowledged before the command started; \
             over the network, every write that the ensemble had. It is \
             built beside OUT, synced, verified by the recovery that a server starts with, and only \
             then renamed to OUT. OUT is a dataDir without myid, for `aviary restore` and `aviary data \
@@ -143,8 +143,8 @@ package struct BackupCommand: AsyncParsableCommand {
         do {
             if let source {
                 let directories = try ServerDirectories(source, logDir: logDir)
-                let state = try await BackupFreshness.state(of: directories)
-                result = try copy(directories, state, to: target)
+                let (state, applied) = try await BackupFreshness.state(of: directories)
+                result = try copy(directories, state, reaching: applied, to: target)
             } else {
                 result = try await download(to: target)
             }
@@ -185,7 +185,8 @@ package struct BackupCommand: AsyncParsableCommand {
     }
 
     private func copy(
-        _ directories: ServerDirectories, _ state: BackupFreshness.State, to target: NewDirectory
+        _ directories: ServerDirectories, _ state: BackupFreshness.State, reaching applied: Zxid,
+        to target: NewDirectory
     ) throws(StorageError) -> Result {
         let progress = Progress()
         defer { progress.finish() }
@@ -201,7 +202,9 @@ package struct BackupCommand: AsyncParsableCommand {
             Clock.sleep(milliseconds: 50)
         }
         try SelfContainedMark.check(tree.lastProcessedZxid, reaches: marked, in: files)
-        try SelfContainedMark.write(upTo: tree.lastProcessedZxid, remark: state.rawValue, in: &copy)
+        let verdict = tree.lastProcessedZxid < applied ? .outOfSync : state
+        try SelfContainedMark.write(
+            upTo: tree.lastProcessedZxid, remark: verdict.rawValue, in: &copy)
         var names = backup.epochs
         if let members = try FormerMembersFile(in: directories.outerDataDir).latest(with: files) {
             try members.save(to: &copy)

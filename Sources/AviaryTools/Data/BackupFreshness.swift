@@ -33,27 +33,51 @@ struct BackupFreshness {
     }
 
     /// Asks the server whose files are about to be copied.
-    static func state(of server: ServerDirectories) async throws(StorageError) -> State {
+    ///
+    /// - Returns: its state, provided that the copy reaches `applied`.
+    static func state(of server: ServerDirectories) async throws(StorageError) -> (
+        state: State, applied: Zxid
+    ) {
         let snapshots = try server.snapshots()
         if let remark = try SelfContainedMark.remark(in: PosixFiles(reading: snapshots)) {
-            return State(rawValue: remark) ?? .unknown
+            return (State(rawValue: remark) ?? .unknown, .none)
         }
         guard let configuration = server.configuration else {
-            return Files.exists("\(snapshots)/\(EpochFiles.names[0])") ? .unknown : .inSync
+            return (Files.exists("\(snapshots)/\(EpochFiles.names[0])") ? .unknown : .inSync, .none)
         }
         guard let members = configuration.ensemble,
             members.members.count > 1 || configuration.core.reconfigEnabled
-        else { return .inSync }
-        guard let host = configuration.plainHost else { return .unknown }
+        else { return (.inSync, .none) }
+        guard let host = configuration.plainHost else { return (.unknown, .none) }
         // The command may run in another container, where the member is not on localhost.
         let own = members.members.filter { $0.id == configuration.core.server }.flatMap(\.addresses)
         for name in [host.name] + own.map(\.host) {
             guard let answer = await FourLetterProbe(host: name, port: host.port).ask("srvr") else {
                 continue
             }
-            return answer.contains(/Mode: (leader|follower|observer)/) ? .inSync : .outOfSync
+            guard answer.contains(/Mode: (leader|follower|observer)/) else { break }
+            let zxid = answer.firstMatch(of: /Zxid: 0x(\w+)/).flatMap { Int64($0.1, radix: 16) }
+            return (.inSync, try awaitLog(upTo: Zxid(zxid ?? 0), in: snapshots))
         }
-        return .outOfSync
+        return (.outOfSync, .none)
+    }
+
+    private static let maximumLogLag = Duration.seconds(3)
+
+    /// Gives a member's log time to reach its tree. Its stored commit point shows that.
+    ///
+    /// - Returns: the zxid that a copy must reach; `none` for Apache's files, which have no commit point.
+    private static func awaitLog(upTo applied: Zxid, in directory: String) throws(StorageError)
+        -> Zxid
+    {
+        let deadline = ContinuousClock.now + maximumLogLag
+        while !applied.beginsEpoch,
+            let stored = try LineageFile.load(last: .zero, in: PosixFiles(reading: directory))
+        {
+            if stored.committed >= applied || .now > deadline { return applied }
+            Clock.sleep(milliseconds: 20)
+        }
+        return .none
     }
 
     /// The line for a command's report.

@@ -55,6 +55,16 @@ class AheadOfTheLog(DeploymentCase):
         self.assertEqual(rawclient.OK, slow.client().create("/unsynced").error)
         self.assertIn("/unsynced", json.dumps(self.changes(slow)))
 
+    def test_a_backup_of_the_files_waits_for_the_log_or_is_not_in_sync(self):
+        _, slow, _ = self.deploy(ENDLESS_SYNC_LIMIT)
+        for milliseconds, is_in_sync in ((300, True), (FROZEN, False)):
+            slow.disk.become(sync_milliseconds=milliseconds)
+            slow.write(5)
+            run = self.aviary("backup", slow.configuration, self.folder / f"backup{milliseconds}", "--json")
+            report = json.loads(run.stdout)
+            self.assertEqual((is_in_sync, is_in_sync), (report["inSync"], report["lastZxid"] == slow.field("Zxid")))
+        slow.disk.become()
+
     def test_a_session_expires_while_only_the_leaders_disk_hangs(self):
         leader, follower, _ = self.deploy(ENDLESS_SYNC_LIMIT)
         leader.disk.become(sync_milliseconds=FROZEN)
