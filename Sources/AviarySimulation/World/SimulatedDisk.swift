@@ -108,8 +108,14 @@ final class SimulatedDisk {
         if inode.changes.isEmpty && !inode.hasLost { return inode }
         var bytes = inode.durable
         if reordersSectors {
-            for change in inode.changes.flatMap(Self.sectors) where random.below(3) > 0 {
+            // A file has one size, so a write cannot lengthen it while an earlier extension is lost.
+            var size = bytes.count
+            for change in inode.changes.flatMap(Self.sectors) {
+                if case .resize(let next) = change { size = next }
+                guard random.below(3) > 0 else { continue }
+                let before = bytes.count
                 Self.apply(change, to: &bytes)
+                if before < bytes.count, bytes.count < size { Self.resize(&bytes, size) }
             }
             return Inode(bytes: bytes, durable: bytes)
         }
