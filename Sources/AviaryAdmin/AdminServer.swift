@@ -144,7 +144,7 @@ package struct AdminServer: AdminService {
         return ServerBootstrap(group: loop)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelOption(.backlog, value: 1024)
-            .serverChannelInitializer(keptFromChildren)
+            .serverChannelInitializer(listenerKeptFromChildren)
             .childChannelOption(.maxMessagesPerRead, value: 1)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {

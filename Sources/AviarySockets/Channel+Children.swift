@@ -71,3 +71,24 @@ private final class SocketCloser: ChannelOutboundHandler, Sendable {
 package func keptFromChildren(_ channel: any Channel) -> EventLoopFuture<Void> {
     channel.eventLoop.makeCompletedFuture { try channel.keepFromChildren() }
 }
+
+/// An initializer for listening channels, whose ports must be free as soon as they close.
+@Sendable
+package func listenerKeptFromChildren(_ channel: any Channel) -> EventLoopFuture<Void> {
+    channel.eventLoop.makeCompletedFuture {
+        try channel.keepFromChildren()
+        try channel.pipeline.syncOperations.addHandler(ListenerCloser())
+    }
+}
+
+/// Stops listening before the close. A child process has a copy of the socket until it calls `exec`.
+private final class ListenerCloser: ChannelOutboundHandler, Sendable {
+    typealias OutboundIn = Never
+
+    func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
+        _ = try? context.pipeline.syncOperations.withUnsafeTransportIfAvailable(
+            of: NIOBSDSocket.Handle.self
+        ) { shutdown($0, CInt(SHUT_RDWR)) }
+        context.close(mode: mode, promise: promise)
+    }
+}

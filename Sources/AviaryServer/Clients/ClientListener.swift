@@ -42,8 +42,7 @@ struct ClientListener: Sendable {
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelInitializer { channel in
                 queue?.listen(on: channel)
-                return channel.eventLoop.makeCompletedFuture {
-                    try channel.keepFromChildren()
+                return listenerKeptFromChildren(channel).flatMapThrowing {
                     try channel.pipeline.syncOperations.addHandler(
                         AcceptedChannelHandler { try prepare($0, queue) })
                 }

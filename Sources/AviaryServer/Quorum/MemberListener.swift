@@ -97,7 +97,7 @@ final class MemberListener {
         return ServerBootstrap(group: loop)
             .serverChannelOption(.backlog, value: Self.backlog)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .serverChannelInitializer(keptFromChildren)
+            .serverChannelInitializer(listenerKeptFromChildren)
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelOption(.socketOption(.so_keepalive), value: keepAlive ? 1 : 0)
             .childChannelOption(.maxMessagesPerRead, value: 1)
