@@ -22,7 +22,7 @@ TRANSCRIPT = (
     ('create /foo', (r'Creating \[/foo\] node',
                      'Watcher CHILD_EVENT state = CONNECTED_STATE for path /',
                      r'\[/foo\]: rc = 0', '\tname = /foo')),
-    ('ls /', (r'time = \d+ msec', '/: rc = 0', '\tfoo', '\tzookeeper', r'time = \d+ msec')),
+    ('ls /', (r'time = \d+ msec', '/: rc = 0', '\tzookeeper', '\tfoo', r'time = \d+ msec')),
     ('get /foo', (r'time = \d+ msec', '/foo: rc = 0', ' value_len = 3', 'new', 'Stat:',
                   rf'\tctime = {DATE}', r'\tczxid=(?P<created>[0-9a-f]+)', rf'\tmtime={DATE}',
                   r'\tmzxid=(?P<unchanged>[0-9a-f]+)', '\tversion=0\taversion=0',
