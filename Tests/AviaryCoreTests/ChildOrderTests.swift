@@ -52,6 +52,27 @@ struct ChildOrderTests {
         }
     }
 
+    @Test func `every short multi of creates and deletes leaves the children sorted`() {
+        for number in 0..<729 {
+            let harness = CoreHarness()
+            var names: Set<String> = []
+            _ = harness.client().ask(.multi) { body in
+                for name in [1, 3, 9, 27, 81, 243].map({ ["a", "b", "c"][number / $0 % 3] }) {
+                    let code: OpCode = names.contains(name) ? .delete : .create
+                    names.formSymmetricDifference([name])
+                    body.writeMultipleIntegers(code.rawValue, UInt8(0), Int32(-1))
+                    if code == .create {
+                        body.writeCreate("/" + name)
+                    } else {
+                        body.writeVersion("/" + name)
+                    }
+                }
+                body.writeMultipleIntegers(Int32(-1), UInt8(1), Int32(-1))
+            }
+            expectOrder(of: [(0, "zookeeper")] + names.map { (1, $0) }, in: harness.core.tree)
+        }
+    }
+
     private func loaded(_ children: [Child]) -> DataTree {
         var tree = DataTree(emptyWithHashSeed: 1, extendedTypes: false)
         var loader = TreeLoader(refusesDuplicates: true)

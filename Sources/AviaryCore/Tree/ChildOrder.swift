@@ -71,6 +71,8 @@ extension NodeTable {
             keys.append(SortKey(value: czxid.rawValue, id: previous))
             previous = previous == first ? .none : before
         }
+        // A multi may have deleted the children that it created.
+        if keys.isEmpty { return }
         keys.reverse()
         sort(&keys)
         if previous == .none { first = keys[0].id } else { self[previous].nextSibling = keys[0].id }
