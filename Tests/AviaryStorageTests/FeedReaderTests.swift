@@ -90,6 +90,34 @@ struct FeedReaderTests {
         for count in 0..<20 { #expect(member.refusal(of: member.cursor(after: count)) == .expired) }
     }
 
+    @Test func `a snapshot before a gap in the log does not judge a cursor`() throws {
+        let zxid = Zxid(epoch: 2).next
+        let header = TxnHeader(session: .none, cxid: 0, zxid: zxid, time: 0, type: .error)
+        let next = TxnHeader(session: .none, cxid: 0, zxid: zxid.next, time: 0, type: .error)
+        let failures = [header, next].map { LogEntry(header: $0, txn: .error(-101), digest: nil) }
+        var member = try StoredHistory(Array(entries[..<20]) + failures, every: 10)
+        var files = member.files
+        try files.remove(FileNames.snapshot(entries[19].header.zxid))
+        for index in [0, 10] { try files.remove(FileNames.log(entries[index].header.zxid)) }
+        member.lineage.append(Lineage.Epoch(number: 2, nonce: 7, base: entries[19].header.zxid))
+        #expect(member.refusal(of: member.cursor(after: 21)) == .expired)
+    }
+
+    @Test(arguments: [true, false])
+    func `without a digest, the start of an epoch must be in the lineage`(isInLineage: Bool) throws
+    {
+        var bare = entries
+        for index in bare.indices { bare[index].digest = nil }
+        var member = try StoredHistory(bare)
+        member.lineage.append(Lineage.Epoch(number: 2, nonce: 7, base: entries[19].header.zxid))
+        for number: Int64 in isInLineage ? [3, 4] : [4] {
+            member.lineage.append(
+                Lineage.Epoch(number: number, nonce: 7, base: entries[39].header.zxid))
+        }
+        let cursor = FeedCursor(member.source(after: 40, enteringEpoch: 3))
+        #expect(member.refusal(of: cursor) == (isInLineage ? nil : .expired))
+    }
+
     @Test func `a cursor of other transactions has diverged`() throws {
         let other = try StoredHistory(StoredHistory.threeEpochs(seed: 2))
         let member = try StoredHistory(entries)

@@ -123,7 +123,7 @@ package struct FeedReader: Sendable {
         let history = source.history?.value ?? 0
         for logged in batch.entries {
             if logged.zxid <= cursor.zxid {
-                anchor = (logged.zxid, try digest(at: batch.digestSource, snapshots))
+                anchor = (logged.zxid, try digest(at: batch.digestSource, source, snapshots))
                 continue
             }
             let entry = try decode(logged.payload)
@@ -137,6 +137,13 @@ package struct FeedReader: Sendable {
         guard var last = anchor, try follows(next, last, source, snapshots) else { throw expired }
         guard last.zxid == cursor.zxid || cursor.zxid.beginsEpoch, cursor.agrees(with: last.digest)
         else { throw diverged }
+        // A snapshot from a leader has no digest, so only the lineage can vouch for a later epoch.
+        if last.zxid < cursor.zxid, last.digest == nil, position == nil,
+            case let epochs = source.lineage.epochs.map(\.number),
+            epochs.contains(Int64(last.zxid.epoch)), !epochs.contains(Int64(cursor.zxid.epoch))
+        {
+            throw expired
+        }
         for transaction in transactions {
             guard try follows(transaction.cursor.zxid, last, source, snapshots) else {
                 throw expired
@@ -155,14 +162,17 @@ package struct FeedReader: Sendable {
 
     /// The tree's digest at the anchor; nil if it was not recorded, or an earlier batch has checked it.
     private func digest<Files: FileSystem & ~Copyable>(
-        at source: LogHistory.DigestSource?, _ snapshots: borrowing Files
+        at place: LogHistory.DigestSource?, _ source: FeedSource, _ snapshots: borrowing Files
     ) throws(FeedError) -> UInt64? {
-        switch source {
+        switch place {
         case .entry(let payload): return try decode(payload).treeDigest
         case .before(let first) where position == nil:
-            guard let snapshot = try Self.snapshots(in: snapshots, .zero...cursor.zxid).last,
-                snapshot.zxid >= first || first.follows(snapshot.zxid)
-            else { throw expired }
+            guard let snapshot = try Self.snapshots(in: snapshots, .zero...cursor.zxid).last else {
+                throw expired
+            }
+            if snapshot.zxid < first, try !follows(first, snapshot, source, snapshots) {
+                throw expired
+            }
             return snapshot.digest
         case .before, nil: return nil
         }
