@@ -307,7 +307,7 @@ struct Learner: Sendable {
     ) {
         renewSilenceDeadline(at: now)
         progressed(at: now, into: &effects)
-        guard isActive, lastPing.answeredAt.adding(milliseconds: 2 * settings.pingInterval) <= now
+        guard isActive, lastPing.answeredAt.adding(milliseconds: settings.pingInterval) <= now
         else { return }
         answerPing(max(lastPing.zxid, durable.appended), at: now, into: &effects)
     }
