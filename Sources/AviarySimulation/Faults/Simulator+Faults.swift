@@ -293,7 +293,12 @@ extension Simulator {
     func inspect() {
         schedule(.inspect, in: knobs.tick)
         // The members that lost data may be a quorum of a configuration that was proposed since.
-        if checker.replicas.contains(where: { $0.damagedLog != nil }), areRecoveringAQuorum() {
+        // A voter that is removed by hand takes its data with it.
+        let removed =
+            knobs.removesVoterByHand && statistics[.listsEdited] > 0 ? knobs.voters - 1 : nil
+        if checker.replicas.contains(where: { $0.damagedLog != nil }),
+            areRecoveringAQuorum(with: removed)
+        {
             checker.hadLostQuorum = true
         }
         switch ending {
