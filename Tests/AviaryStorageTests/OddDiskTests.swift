@@ -149,6 +149,33 @@ struct OddDiskTests {
             #expect(same(after, found))
         }
     }
+
+    @Test func `recovery syncs a log before it trims the padding`() throws {
+        let padded = 1 << 16
+        var trims = 0
+        for operations in 0..<8 {
+            let sample = try Sample(count: 12, preallocating: 0)
+            var log = TransactionLog(
+                files: SimulatedFiles(disk: sample.disk), preallocateBytes: padded,
+                sizeLimitBytes: 0, lastZxid: Zxid(12))
+            var history = RandomHistory(seed: 2, after: sample.history.entries)
+            history.extend(by: 3)
+            log.append(history.entries[12..<13])
+            try log.flush()
+            log.append(history.entries[13...])
+            // A kill between the write and its sync, and a power failure during recovery.
+            sample.disk.operationsLeft = 1
+            #expect(throws: SimulatedDisk.crash) { try log.flush() }
+            sample.disk.operationsLeft = operations
+            _ = try? sample.recover().tree.snapshot
+            let cached = try #require(sample.disk.cachedImage.files.first { $0.name == "log.d" })
+            let durable = try #require(sample.disk.image.files.first { $0.name == "log.d" })
+            guard cached.bytes.count < padded else { continue }
+            trims += 1
+            #expect(durable.bytes.starts(with: cached.bytes))
+        }
+        #expect(trims > 0)
+    }
 }
 
 /// A standalone server of Apache's begins no epoch when its counter is used up.

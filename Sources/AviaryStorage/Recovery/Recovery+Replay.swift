@@ -193,6 +193,8 @@ extension Recovery {
     mutating func carryOut<Files: FileSystem & ~Copyable>(
         _ repairs: [LogRepair], _ files: inout Files
     ) throws(StorageError) {
+        // A log without padding counts as complete, so its entries have to be durable first.
+        if !repairs.isEmpty { try syncLastLog(&files) }
         for repair in repairs {
             let name = repair.log.name
             switch repair.action {
@@ -208,11 +210,16 @@ extension Recovery {
             case .shorten: _ = try shorten(repair, &files)
             }
         }
-        if let last = LogFile.sorted(try files.list()).last {
-            try files.sync(last.name)
-            try files.close(last.name)
-        }
+        try syncLastLog(&files)
         try files.syncDirectory()
+    }
+
+    private func syncLastLog<Files: FileSystem & ~Copyable>(
+        _ files: inout Files
+    ) throws(StorageError) {
+        guard let last = LogFile.sorted(try files.list()).last else { return }
+        try files.sync(last.name)
+        try files.close(last.name)
     }
 
     /// Truncates a log before a torn entry, and saves the removed bytes.
