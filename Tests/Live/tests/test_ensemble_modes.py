@@ -5,7 +5,7 @@ By default all of it. `--server apache` shows what Apache ZooKeeper does in the 
 import unittest
 
 import harness
-from harness import ensembles, rawclient
+from harness import ensembles, proxied, rawclient
 from harness.ensembles import AVIARY
 from harness.marks import needs_kazoo
 from harness.rawclient import CREATE, EPHEMERAL, GET_DATA, SET_DATA
@@ -92,44 +92,40 @@ class Modes(unittest.TestCase):
         done(again.call(SET_DATA, rawclient.set_record('/before', b'3')))
 
     def test_a_client_never_sees_its_zxid_go_back(self):
-        """It moves to a member that has just been behind, and says what it has seen."""
-        ensemble = self.ensemble(4, observers=(4,))
-        leader = ensemble.leader()
+        """It moves to a member that is behind, and says what it has seen."""
+        ensemble = proxied.TorturedEnsemble([AVIARY] * 4, ensembles.SETTINGS, observers=(4,))
+        self.addCleanup(ensemble.stop)
+        leader = ensemble.start().leader()
         client = leader.client(timeout_milliseconds=ensembles.KEPT_MILLISECONDS)
         done(client.create('/counter', b'0'))
         ensemble.wait_until_in_step()
-        session, refused = client.session, 0
+        session = client.session
         for value in range(1, 31):
-            late = (ensemble.followers()[0], ensemble[4])[value % 2]
-            late.pause()
+            late = (ensemble[1], ensemble[4])[value % 2]
+            link = [[leader.identity, late.identity]]
+            ensemble.proxy.order('hold', link)
             zxid = done(client.call(SET_DATA, rawclient.set_record('/counter', b'%d' % value))).zxid
             client.abandon()
-            late.go_on()
             # The member closes it while it is behind, and must show the last value when it does not.
-            client, times = self.attach(late, session, zxid)
-            refused += times
+            with self.assertRaises(ConnectionError):
+                late.client(session=session, last_zxid=zxid)
+            ensemble.proxy.order('release', link)
+            client = self.attach(late, session, zxid)
             found, at = read(client, '/counter')
             self.assertEqual(value, found)
             self.assertGreaterEqual(at, zxid)
             client.abandon()
-            client, _ = self.attach(leader, session, at)
-        self.assertGreater(refused, 0, 'no member was ever behind, and nothing was tested')
+            client = self.attach(leader, session, at)
 
     @staticmethod
     def attach(member, session, zxid):
-        """The client, and how often the connection was closed because the member was behind."""
-        times = 0
-
         def attached():
-            nonlocal times
             try:
                 return member.client(session=session, last_zxid=zxid,
                                      timeout_milliseconds=ensembles.KEPT_MILLISECONDS)
             except OSError:
-                times += 1
                 return None
-        found = harness.wait_until(attached, ensembles.LONGEST_WAIT_SECONDS, 'that it takes the session')
-        return found, times
+        return harness.wait_until(attached, ensembles.LONGEST_WAIT_SECONDS, 'that it takes the session')
 
     def test_a_local_session_is_of_its_member_alone(self):
         ensemble = self.ensemble(4, observers=(4,), settings=('localSessionsEnabled=true',))
