@@ -41,6 +41,9 @@ package struct Statistics: Sendable {
     package var proposals = 0
     package var commits = 0
     package var responseSizes = ByteSizes()
+    /// The longest reply outside Keeper's dialect, whose clients accept much longer ones.
+    package var maximumStandardResponseBytes = 0
+    package var sessionsRefusedForMemory = 0
     package var proposalSizes = ByteSizes()
     package var watchBytes = 0
     /// Connections refused while this server was not serving.

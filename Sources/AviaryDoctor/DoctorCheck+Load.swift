@@ -1,3 +1,5 @@
+import AviaryLoad
+import AviaryText
 import AviaryWire
 import Zab
 
@@ -12,7 +14,10 @@ extension DoctorCheck {
     private static let juteLimit = 1_048_575.0
 
     private static let largeAnswers = ofValues("large-answers") { member, _ in
-        guard let size = member.now.value("max_client_response_size"), size > 0.8 * juteLimit else {
+        let size =
+            member.now.value("standard_response_max_bytes")
+            ?? member.now.value("max_client_response_size")
+        guard let size, size > 0.8 * juteLimit else {
             return nil
         }
         return (
@@ -184,16 +189,39 @@ extension DoctorCheck {
 
     private static let mebibyte = Double(1 << 20)
 
+    private static let memoryUses: [(key: String, name: String, remedy: String)] = [
+        ("memory_tree_bytes", "the tree", "delete nodes"),
+        (
+            "memory_watch_bytes", "watches",
+            "check the client that aviary top names for a watch leak"
+        ),
+        ("memory_connection_bytes", "connections", "spread the clients over more members"),
+        ("memory_buffer_bytes", "buffers", "find the slow readers with aviary top"),
+        ("memory_old_tree_bytes", "old versions of the tree", "speed up backups and feed readers"),
+        (
+            "memory_unexplained_bytes", "unexplained",
+            "defragment its heap with a restart, while all other members serve"
+        ),
+    ]
+
     /// Skips Apache's servers, which do not report a memory limit.
     private static let memory = ofValues("memory") { member, _ in
         guard let used = member.now.value("memory_resident_bytes"),
             let limit = member.now.value("memory_limit_bytes"), limit > 0, used >= 0.6 * limit
         else { return nil }
+        let uses = memoryUses.compactMap { use in
+            member.now.value(use.key).map { (bytes: $0, use: use) }
+        }
+        let largest = uses.max { $0.bytes < $1.bytes }
+        let part = largest.map {
+            " The largest part is \($0.use.name), with \(($0.bytes / mebibyte).whole) MiB."
+        }
+        let holder = member.now.load?.largestHolder.map { " \(Path.shown(Array($0.phrase.utf8)))." }
         return (
             used >= 0.85 * limit ? .serious : .soon,
-            "\(member.name) uses \((used / mebibyte).whole) of \((limit / mebibyte).whole) MiB of memory; "
-                + "a snapshot or a sync with the leader can double that.",
-            "Raise the memory limit to twice the use, on all members; or delete nodes."
+            "\(member.name) uses \((used / mebibyte).whole) of \((limit / mebibyte).whole) MiB of memory."
+                + (part ?? "") + (holder ?? ""),
+            "Raise the memory limit to twice the use, on all members; or \(largest?.use.remedy ?? "delete nodes")."
         )
     }
 

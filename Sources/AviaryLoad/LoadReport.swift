@@ -17,6 +17,8 @@ package struct LoadReport: Hashable, Codable, Sendable {
     package var samples: [Entry] = []
     /// The slow requests of the last ten minutes, the newest first.
     package var slow: [SlowEntry] = []
+    /// Nil in a merged report.
+    package var largestHolder: MemoryHolder?
 
     /// Whether the reader is not an administrator, so that identities and paths may be hidden.
     package var restricted = false
@@ -27,6 +29,7 @@ package struct LoadReport: Hashable, Codable, Sendable {
     package mutating func redact(shown: (String) -> String) {
         restricted = true
         changeClients { $0.identity = nil }
+        largestHolder?.client.identity = nil
         for index in samples.indices { samples[index].path = samples[index].path.map(shown) }
         for index in slow.indices { slow[index].path = slow[index].path.map(shown) }
     }

@@ -6,6 +6,7 @@ package struct LoadSummary: Encodable, Sendable {
         package let name: String
         /// Why the member was not measured; nil if it was.
         package let problem: String?
+        package var largestHolder: MemoryHolder?
     }
 
     package enum Answer: Sendable {
@@ -31,7 +32,7 @@ package struct LoadSummary: Encodable, Sendable {
             case .problem(let problem): return Member(name: name, problem: problem)
             case .report(let report):
                 reports.append((name, report))
-                return Member(name: name, problem: nil)
+                return Member(name: name, problem: nil, largestHolder: report.largestHolder)
             }
         }
         let merged = LoadReport(merging: reports)

@@ -40,7 +40,7 @@ package struct Server: Sendable {
         let memberTLS = try MemberTLS(configuration, tls, logger)
         let memberSASL = try MemberSASL(configuration)
         let auditLog = try AuditLog(configuration, logger)
-        let data = try recover(configuration)
+        let data = try await recover(configuration, logger)
         for note in data.notes { logger.warning("recovery", metadata: ["note": "\(note)"]) }
         let replayed = data.replayed
         configuration.adopt(data.membership)
@@ -119,13 +119,20 @@ package struct Server: Sendable {
     }
 
     private static func recover(
-        _ configuration: ServerConfiguration
-    ) throws(LaunchError) -> DataDirectory {
-        do throws(StorageError) {
-            return try DataDirectory(configuration)
-        } catch {
-            let hint = configuration.inspection(after: error).map { "; inspect it with: \($0)" }
-            throw LaunchError(message: error.message + (hint ?? ""), exitCode: 1)
+        _ configuration: ServerConfiguration, _ logger: Logger
+    ) async throws(LaunchError) -> sending DataDirectory {
+        while true {
+            do throws(StorageError) {
+                return try DataDirectory(configuration)
+            } catch {
+                if error.isOutOfSpace {
+                    await FullDiskWait(configuration: configuration, logger: logger).wait(
+                        after: error)
+                    if !Task.isCancelled { continue }
+                }
+                let hint = configuration.inspection(after: error).map { "; inspect it with: \($0)" }
+                throw LaunchError(message: error.message + (hint ?? ""), exitCode: 1)
+            }
         }
     }
 
@@ -137,12 +144,14 @@ package struct Server: Sendable {
         MemoryWarning.start(on: loop, driver)
         let interval = TimeAmount.seconds(Memory.intervalSeconds)
         loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
+            driver.enter { core, _, _ in core.releaseIdleQueues() }
             disk.tidyMemory()
             disk.lookAtHealth(of: driver)
             driver.reportHeldBack()
         }
         loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
             driver.reportMissingVoters()
+            driver.measureMemory()
             load.record()
         }
     }

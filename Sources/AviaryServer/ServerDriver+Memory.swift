@@ -10,26 +10,48 @@ extension ServerDriver {
     @discardableResult
     func refreshMemoryLimit() -> Int {
         let bytes = state.withLock { $0.core.settings }.effectiveMemoryLimit
-        measureMemory(limit: bytes)
+        memoryGauge.withLock { $0.limitBytes = bytes }
+        measureMemory()
         return bytes
     }
 
     /// Measures the memory again once enough has been written to change it. Called by the log thread.
     func noteLogged(byteCount: Int) {
-        let limit = memoryGauge.withLock { gauge -> Int? in
+        let isDue = memoryGauge.withLock { gauge in
             gauge.loggedBytes += byteCount
-            return gauge.loggedBytes > gauge.limitBytes / Self.measurementsPerLimit
-                ? gauge.limitBytes : nil
+            return gauge.loggedBytes > gauge.limitBytes / MemoryBudget.measurementsPerLimit
         }
-        if let limit { measureMemory(limit: limit) }
+        if isDue { measureMemory() }
     }
 
-    private static let measurementsPerLimit = 256
+    var memoryUse: MemoryUse {
+        let used = usedBytes(of: memoryGauge.withLock { $0.limitBytes })
+        return state.withLock { $0.core.memoryUse(processBytes: used, oldTrees: oldTrees.all) }
+    }
 
-    private func measureMemory(limit: Int) {
-        memoryGauge.withLock { $0 = (limit, 0) }
-        let used = ownsProcess ? Memory.usedBytes(of: limit) : nil
-        enter { core, effects, _ in core.limitMemory(to: limit, usedBytes: used, into: &effects) }
+    private func usedBytes(of limit: Int) -> Int? {
+        ownsProcess ? Memory.usedBytes(of: limit) : nil
+    }
+
+    /// Passes a measurement to the core, and carries out its remedies.
+    func measureMemory() {
+        let limit = memoryGauge.withLock { gauge in
+            gauge.loggedBytes = 0
+            return gauge.limitBytes
+        }
+        // The core compares the measurement with its counts, so both are taken under its lock.
+        let remedies = enter { core, effects, _ in
+            core.limitMemory(
+                to: limit, usedBytes: usedBytes(of: limit), oldTrees: oldTrees.all, into: &effects)
+        }
+        disk.hurriesSnapshots.store(remedies.hurriesSnapshots, ordering: .relaxed)
+        for reader in remedies.endedReaders where oldTrees.end(reader) > 0 {
+            let ended =
+                reader == .snapshot ? "the snapshot" : "the feed listings and backups in progress"
+            logger.warning(
+                "memory is short; ended \(ended), to free an old version of the tree. Raise the limit if this recurs"
+            )
+        }
     }
 
     /// Warns of a tree that this server would not have let grow so far. Call at the start, and
@@ -60,5 +82,17 @@ extension ServerDriver {
                 "treeBytes": "\(bytes)", "writeBytes": "\(wanted)",
                 "treeLimitBytes": "\(limit.bytes)",
             ])
+    }
+}
+
+extension ServerDriver.State {
+    /// - Returns: whether the memory has grown enough to be measured again.
+    @inline(__always)
+    mutating func noteMemoryGrowth() -> Bool {
+        let bytes = core.unloggedMemoryBytes
+        if bytes == unloggedMemoryFloor { return false }
+        let isDue = bytes - unloggedMemoryFloor > core.memoryBudget.measuringStepBytes
+        if isDue || bytes < unloggedMemoryFloor { unloggedMemoryFloor = bytes }
+        return isDue
     }
 }

@@ -34,6 +34,8 @@ final class ServerDriver: Sendable {
         var areLoopsClosed = false
         /// The durations of process pauses of a second or more.
         var pauses = Distribution()
+        /// The lowest `unloggedMemoryBytes` since it last caused a measurement.
+        var unloggedMemoryFloor = 0
     }
 
     /// The log thread's queue. It has its own lock, so draining it never waits for the core. Effects
@@ -57,7 +59,8 @@ final class ServerDriver: Sendable {
     let outputBacklog = OutputBacklog()
     private let isMember: Bool
     private let clients: [NIOLoopBoundBox<LoopClients>]
-    private let disk: DiskThreads
+    let disk: DiskThreads
+    let oldTrees = OldTrees()
     let learnerQueues = LearnerQueues()
     private let ports = FairLock(PortStatistics())
     /// The links to the other servers, on the main loop; nil in a standalone server.
@@ -367,6 +370,7 @@ final class ServerDriver: Sendable {
         var loops: [Int] = []
         var forwardingLoop: Int?
         var timer: Int64?
+        var measuresMemory = false
         var notices: [StepEffects.Notice] = []
     }
 
@@ -374,6 +378,7 @@ final class ServerDriver: Sendable {
     private func file(_ state: inout State, _ wakeUps: inout WakeUps) {
         if !state.effects.notices.isEmpty { swap(&wakeUps.notices, &state.effects.notices) }
         if state.areLoopsClosed { return }
+        wakeUps.measuresMemory = state.noteMemoryGrowth()
         let count = state.effects.disk.count + state.effects.peers.count
         if exchange(&state.filedCount, with: count) != count {
             let loop = loops.currentIndex ?? loops.mainIndex
@@ -404,6 +409,7 @@ final class ServerDriver: Sendable {
         }
         if let due = wakeUps.timer { scheduleTimer(due) }
         for notice in wakeUps.notices { announce(notice) }
+        if wakeUps.measuresMemory { measureMemory() }
     }
 
     private func announce(_ notice: StepEffects.Notice) {

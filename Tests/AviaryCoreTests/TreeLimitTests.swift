@@ -153,7 +153,7 @@ struct TreeLimitTests {
         let reported = harness.notices.compactMap { notice -> TreeLimit? in
             if case .treeFull(_, _, let limit) = notice { limit } else { nil }
         }
-        #expect(reported == [own, TreeLimit(bytes: 1000, server: ServerID(1))])
+        #expect(reported == [own, TreeLimit(bytes: 1000, of: own.bytes, server: ServerID(1))])
     }
 
     @Test func `a follower applies what is committed, and sends an Apache leader no limit`() {

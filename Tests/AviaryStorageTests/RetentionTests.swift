@@ -18,7 +18,8 @@ struct RetentionTests {
         let member = try StoredHistory(entries, every: 10)
         let disk = (free: free, size: 8 << 20)
         let conditions = Retention.Conditions(
-            wallMilliseconds: entries[59].header.time, snapshotDisk: disk, logDisk: disk)
+            wallMilliseconds: entries[59].header.time, snapshotDisk: disk, logDisk: disk,
+            isOneDisk: true)
         var store = member.store
         let isShort = try store.purge(keeping: 2, retaining: (retention, conditions))
         let oldest = try #require(try SnapshotFile.all(in: member.files).first).zxid.rawValue

@@ -5,8 +5,8 @@ import fnmatch
 # Files are named without `test_`.
 GROUPS = {
     "clients": """backlogs bursts c_client_suite clickhouse cshell differential edges expiry holders hostile_clients
-        javashell kazoo kazoo_suite long_steps machines memory_budget memory_limit next_release recipes service_faults
-        tenants uploads wire zkcli""",
+        javashell kazoo kazoo_suite long_steps machines memory_budget memory_limit memory_shortage next_release
+        recipes service_faults tenants uploads wire zkcli""",
     "ensembles": """campaign_interrupts disk distances ensemble ensemble_faults ensemble_mixed ensemble_modes failover
         guarantees health healing histories interop large_and_slow large_site lost_data membership mixed_bulk_load
         mixed_checker observers reconfig releases repair roundtrip short_campaigns slow_disks smoke

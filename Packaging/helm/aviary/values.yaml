@@ -63,7 +63,7 @@ fourlwCommandsWhitelist: srvr, mntr, ruok
 # quorumListenOnAllIPs, which service meshes need. Behind a proxy all clients share an address: raise maxClientCnxns.
 listenOnAllIPs: false
 autopurge:
-  snapRetainCount: 10
+  snapRetainCount: 3
   purgeInterval: 1
 # Any other keys, such as `jute.maxbuffer: 4194304`. They override those that the chart sets.
 config: {}
@@ -172,7 +172,7 @@ backup:
     # The pod loads the tree to write a snapshot. The default is backup.resources, or else `resources`.
     resources: {}
 
-# The whole tree is in memory: see docs/sizing.md.
+# The whole tree is in memory: see docs/sizing.md. Without limits.memory, a server counts on all of its node's memory.
 resources:
   requests:
     cpu: 100m

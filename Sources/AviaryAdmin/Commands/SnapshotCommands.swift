@@ -62,10 +62,11 @@ final class SnapshotCommands: Sendable {
 
     private var download: AdminResponse {
         let tree = monitor.read { $0.tree.snapshot }
-        let content = SnapshotContent(tree)
-        let size = content.byteCount
+        let size = SnapshotContent(tree).byteCount
         var response = AdminResponse(
-            stream: .snapshot(content, byteCount: size), contentType: "application/octet-stream",
+            stream: .snapshot(
+                { [monitor] in SnapshotContent(monitor.lease(tree, to: $0)) }, byteCount: size),
+            contentType: "application/octet-stream",
             body: "")
         response.headers =
             Self.headers(tree.zxid, size: size) + [

@@ -206,7 +206,7 @@ final class AdminHandler: ChannelDuplexHandler {
                 return send(response)
             }
             if beginStream(response, byteCount: byteCount) {
-                SnapshotDownload(content, to: channel).sendNext()
+                SnapshotDownload(content(channel), to: channel).sendNext()
             }
         }
     }

@@ -85,7 +85,7 @@ struct AdminResponse: Error {
         case events(@Sendable (any Channel) -> Void)
         /// The closure writes the whole response, including its head, and closes the connection.
         case takeOver(@Sendable (any Channel, HTTPVersion) -> Void)
-        case snapshot(SnapshotContent, byteCount: Int)
+        case snapshot(@Sendable (any Channel) -> SnapshotContent, byteCount: Int)
         /// A deferred response.
         case answer(@Sendable (any EventLoop) -> EventLoopFuture<AdminResponse>)
     }

@@ -45,7 +45,9 @@ extension ServerCore {
     ///   client presented none.
     package mutating func secured(_ id: ConnectionID, certificate name: ByteString?) {
         guard connections.contains(id) else { return }
-        connections[id.slot].isEncrypted = true
+        if !exchange(&connections[id.slot].isEncrypted, with: true) {
+            connections.encryptedCount += 1
+        }
         if let name {
             connections[id.slot].add(
                 authenticator.authentication.x509.identities(of: name), settings)

@@ -113,6 +113,9 @@ struct Connection: Sendable {
         context.statistics.packetsSent += 1
         context.statistics.latency.add(latency)
         context.statistics.responseSizes.add(bytes)
+        if bytes > context.statistics.maximumStandardResponseBytes, dialect != .keeper {
+            context.statistics.maximumStandardResponseBytes = bytes
+        }
         statistics.sent += 1
         statistics.lastZxid = zxid
         statistics.lastResponseAt = context.now.monotonicMilliseconds

@@ -27,6 +27,8 @@ package enum ConnectionEnd: Hashable, Sendable {
     case readOnly
     /// The handshake rate exceeds the `connection_throttle_*` limits.
     case throttled
+    /// Memory is too short for another connection.
+    case outOfMemory
     /// The client has seen a later transaction than this server has.
     ///
     /// - Parameter isLost: true if the transaction may have been lost; false if this server is
@@ -54,6 +56,8 @@ package enum ConnectionEnd: Hashable, Sendable {
     case unreadReplies(bytes: Int)
     /// Memory is short, and the client has stalled after this many bytes of a frame.
     case unfinishedRequest(bytes: Int)
+    /// Memory is short, and the client's watches take this many bytes.
+    case watchMemory(bytes: Int)
 }
 
 /// A client connection that was refused or closed by the server.
@@ -79,7 +83,8 @@ extension ConnectionEnd {
     /// assumes that its session is alive.
     var discardsBacklog: Bool {
         switch self {
-        case .sessionOver, .movedOn, .roleChanged, .barred, .shed, .leaderLagging, .unreadReplies:
+        case .sessionOver, .movedOn, .roleChanged, .barred, .shed, .leaderLagging, .unreadReplies,
+            .watchMemory:
             true
         default: false
         }

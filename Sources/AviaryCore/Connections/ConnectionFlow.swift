@@ -29,7 +29,7 @@ struct ConnectionFlow: Sendable {
     struct Demand: Sendable {
         /// The size of a write; 0 for a read, and for a write that is too small to matter.
         var writeBytes = 0
-        /// The expected size of the reply; estimated only while memory is short.
+        /// The expected size of the reply; estimated only if it may have to wait for memory.
         var replyBytes = 0
         /// The rest of a large frame, which has not arrived yet.
         var missingBytes = 0
@@ -153,6 +153,11 @@ struct ConnectionFlow: Sendable {
         waiting.append(next)
         waitingCost += next.cost
         expectedReplyBytes += next.expectedReplyBytes
+    }
+
+    /// Frees the capacity that a burst of requests has left.
+    mutating func releaseIdleQueue() {
+        if waiting.isEmpty { waiting = [] }
     }
 
     mutating func popWaiting() -> Waiting? {

@@ -36,7 +36,7 @@ extension ConnectionTable {
             "a connection that waits for the window is in its queue")
         precondition(
             all.count { $0.flow.pause == .memory }
-                == (frameWaiters + replyWaiters).count { isWaiting($0) },
+                == (frameWaiters + replyWaiters + hugeReplyWaiters).count { isWaiting($0) },
             "a connection that waits for memory is in its queue")
         precondition(
             all.reduce(0) { $0 + $1.flow.grantedBytes } == grantedBytes, "grants are counted")

@@ -8,6 +8,17 @@ import NIOCore
 /// keeps large requests moving, and the last is divided into one share for each connection.
 extension ConnectionTable {
     private static let minimumShareBytes = 4096
+    /// The cost of an idle connection, and what TLS adds to it.
+    private static let bytesPerConnection = 8 << 10
+    private static let bytesPerEncryption = 64 << 10
+
+    var fixedBytes: Int {
+        count &* Self.bytesPerConnection &+ encryptedCount &* Self.bytesPerEncryption
+    }
+
+    func fixedBytes(of slot: UInt32) -> Int {
+        Self.bytesPerConnection + (self[slot].isEncrypted ? Self.bytesPerEncryption : 0)
+    }
 
     /// The memory that is in use, or promised to a request.
     private var claimedBytes: Int {
@@ -19,6 +30,28 @@ extension ConnectionTable {
 
     var isShortOfMemory: Bool {
         @inline(__always) get { claimedBytes > ceilingBytes &- ceilingBytes >> 2 }
+    }
+
+    /// The claims that end by themselves. Input does not, since it may belong to a waiting request.
+    private var drainingBytes: Int { claimedBytes &- buffers.usage.input }
+
+    /// Whether others use more of the buffers than the longest reply leaves them.
+    var isBusy: Bool { @inline(__always) get { drainingBytes > ceilingBytes >> 3 } }
+
+    /// Whether a reply is too long to be built beside the others, and has to wait for them.
+    func lacksRoom(for demand: Demand, _ context: inout StepContext) -> Bool {
+        demand.replyBytes > context.settings.maximumListingBytes && isBusy
+            && drainingBytes + demand.replyBytes > ceilingBytes
+    }
+
+    /// The longest reply that can be built now. One that has waited for room is within this limit,
+    /// unless it is too long for idle buffers, or longer than expected.
+    var replyLimitBytes: Int {
+        // A buffer's capacity is a power of two, and `ulimit -d` counts all of it.
+        let capacity =
+            1 << (Int.bitWidth - 1 - buffers.budget.measured.bufferLimitBytes.leadingZeroBitCount)
+        return min(
+            ceilingBytes - max(ceilingBytes / 8, buffers.usage.output), capacity - capacity / 32)
     }
 
     /// The memory that a connection may use even while memory is short.
@@ -83,6 +116,11 @@ extension ConnectionTable {
             favorsNewestFrame.toggle()
             grant(waiter, &context)
         }
+        while let first = hugeReplyWaiters.first,
+            !isWaiting(first) || !lacksRoom(for: self[first.id.slot].flow.demand, &context)
+        {
+            grant(hugeReplyWaiters.removeFirst(), &context)
+        }
         while !replyWaiters.isEmpty, !isShortOfMemory {
             grant(replyWaiters.removeFirst(), &context)
         }
@@ -140,7 +178,9 @@ extension ConnectionTable {
             let isOverdue =
                 seenAt - since >= context.settings.stallMilliseconds
                 && time - seenAt <= 2 * BufferLedger.sweepMilliseconds
-            if isOverdue, isShortOfMemory || self[slot].phase == .closing {
+            if isOverdue,
+                isShortOfMemory || !hugeReplyWaiters.isEmpty || self[slot].phase == .closing
+            {
                 drop(slot, &context)
             } else if self[slot].flow.isBlocked {
                 listAgain(slot, &context)
@@ -148,7 +188,9 @@ extension ConnectionTable {
         }
         grantMemory(&context)
         grantFromReserve(&context)
-        if !(stalled.isEmpty && frameWaiters.isEmpty && replyWaiters.isEmpty) {
+        if !(stalled.isEmpty && frameWaiters.isEmpty && replyWaiters.isEmpty
+            && hugeReplyWaiters.isEmpty)
+        {
             buffers.scheduleSweep(at: context.now)
         }
     }

@@ -29,6 +29,7 @@ extension ConnectionTable {
         outbox.withheldBytes = isWithheld ? byteCount : 0
         outbox.firedEvents = exchange(&self[slot].flow.firedEvents, with: 0)
         outbox.discardsBacklog = self[slot].flow.discardsBacklog
+        if next == .close, case .watchMemory = self[slot].end { outbox.resets = true }
         outbox.inputBytes = self[slot].flow.input.byteCount
         outbox.wantsInput = wantsInput(slot)
         self[slot].flow.isReading = outbox.wantsInput

@@ -21,7 +21,8 @@ extension ConnectionTable {
         }
         if slots[Int(slot)].tenancy.isDelayed(at: context.now) { return .rate }
         if waitsForWindow(demand, on: slot, &context) { return .window }
-        return isShortOfMemory && exceedsShare(demand, on: slot) ? .memory : nil
+        let isShort = isShortOfMemory || lacksRoom(for: demand, &context)
+        return isShort && exceedsShare(demand, on: slot) ? .memory : nil
     }
 
     /// Why a complete frame cannot be processed in this turn; nil if it can.
@@ -46,6 +47,8 @@ extension ConnectionTable {
                 || context.turnWork > 0
                     && replyBytes + self[slot].flow.expectedReplyBytes + demand.replyBytes
                         > shareBytes
+        } else if isBusy, Self.code(of: frame) == .multiRead {
+            demand.replyBytes = tree.expectedReplyBytes(frame, of: self[slot].session)
         }
         guard let pause = obstacle(to: demand, on: slot, &context) ?? (isTurnOver ? .turn : nil)
         else { return nil }
@@ -63,9 +66,13 @@ extension ConnectionTable {
     }
 
     private static func isWrite(_ frame: RawSpan) -> Bool {
-        var reader = JuteReader(frame)
-        let kind = (try? RequestHeader(from: &reader)).flatMap { OpCode(rawValue: $0.type)?.kind }
+        let kind = code(of: frame)?.kind
         return kind == .write || kind == .keeperWrite
+    }
+
+    private static func code(of frame: RawSpan) -> OpCode? {
+        var reader = JuteReader(frame)
+        return (try? RequestHeader(from: &reader)).flatMap { OpCode(rawValue: $0.type) }
     }
 
     /// Keeps input that arrives outside a turn.
@@ -121,6 +128,8 @@ extension ConnectionTable {
         case .memory:
             if self[slot].flow.demand.missingBytes > 0 {
                 frameWaiters.append(waiter)
+            } else if lacksRoom(for: self[slot].flow.demand, &context) {
+                hugeReplyWaiters.append(waiter)
             } else {
                 replyWaiters.append(waiter)
             }

@@ -9,6 +9,9 @@ struct ConnectionTable: ~Copyable, Sendable {
     private var freeList = FreeList()
     private var lastGeneration: UInt32 = 0
     private(set) var count = 0
+    var encryptedCount = 0
+    /// How short memory remained after the last remedies, which decides who may connect.
+    var pressure = MemoryPressure.none
     /// The number of connections from each address.
     private var countsByHost: [ByteString: Int] = [:]
     /// Connections that have not sent a connect request, in arrival order.
@@ -23,6 +26,8 @@ struct ConnectionTable: ~Copyable, Sendable {
     /// large frame, and for a large reply.
     var frameWaiters: Deque<Waiter> = []
     var replyWaiters: Deque<Waiter> = []
+    /// The same for replies that need much of the buffers; see `lacksRoom`.
+    var hugeReplyWaiters: Deque<Waiter> = []
     /// Which end of `frameWaiters` is served next.
     var favorsNewestFrame = true
     /// The sum of all connections' `grantedBytes`.
@@ -118,6 +123,7 @@ struct ConnectionTable: ~Copyable, Sendable {
         defer { if hadRequests { openWindow(&context) } else { grantMemory(&context) } }
         while popWaiting(on: id.slot) != nil {}
         discardBuffers(of: id.slot, &context)
+        if self[id.slot].isEncrypted { encryptedCount -= 1 }
         let remote = slots[Int(id.slot)].remote
         slots[Int(id.slot)] = .vacant
         slots[Int(id.slot)].phase = .departed

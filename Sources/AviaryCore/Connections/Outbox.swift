@@ -16,6 +16,8 @@ package struct Outbox: Sendable {
     package let next: Next
     /// With `close`: reset the connection rather than deliver a long backlog.
     package var discardsBacklog = false
+    /// With `close`: reset the connection in any case, since its memory cannot wait for the client.
+    package var resets = false
     /// Whether to keep reading the socket.
     package var wantsInput = true
     /// The size of the requests that are waiting for a turn.

@@ -271,13 +271,11 @@ extension Database {
     }
 
     /// The current size limit of a multiRead reply. ClickHouse reads thousands of rows at once, so
-    /// a reply may be as large as the tree, provided that it fits in half of the free buffer
-    /// memory.
+    /// a reply may be as large as the tree, provided that it fits the buffers.
     func multiReadLimitBytes(_ connections: inout ConnectionTable, _ context: inout StepContext)
         -> Int
     {
-        let allowed = min(
-            tree.memoryBytes, (connections.ceilingBytes - connections.buffers.usage.total) / 2)
+        let allowed = min(tree.memoryBytes, connections.replyLimitBytes)
         return min(
             context.settings.maximumMultiReadBytes,
             max(context.settings.maximumListingBytes, allowed))

@@ -9,6 +9,8 @@ package struct LoadReading: Sendable {
     package let slowCount: Int
     /// Requests that are slow already, and have not been answered yet.
     package let waiting: [SlowRequest]
+    /// The session that holds the most memory, with its connection, its buffers and its watches.
+    package var largestHolder: (source: LoadSource, bytes: Int, watchBytes: Int)?
     let digests: KnownDigests
     let access: AccessControl
     let tenants: [(identity: Identity, name: String)]
@@ -33,10 +35,18 @@ extension ServerCore {
         var clients = context.load.takeDetached()
         let samples = context.load.sampler.take()
         let (slow, slowCount) = context.load.slow.take()
+        var largest: (source: LoadSource, bytes: Int, watchBytes: Int)?
         for index in connections.slots.indices where connections.slots[index].exists {
             connections.slots[index].noteUnanswered(&context)
             // It may yet turn out to be a four letter word, which is not counted.
             if connections.slots[index].phase == .new { continue }
+            let watchBytes = database.watches.memory[UInt32(index)]
+            let bytes =
+                watchBytes + connections.fixedBytes(of: UInt32(index))
+                + connections.slots[index].flow.buffers.usage.total
+            if bytes > largest?.bytes ?? 0 {
+                largest = (connections.slots[index].loadSource, bytes, watchBytes)
+            }
             let counts = exchange(&connections.slots[index].load, with: LoadCounts())
             if counts != LoadCounts() {
                 clients.append((connections.slots[index].loadSource, counts))
@@ -46,7 +56,8 @@ extension ServerCore {
         context.statistics.slowRequests += slowCount
         return LoadReading(
             clients: clients, samples: samples, slow: slow, slowCount: slowCount,
-            waiting: unanswered.requests, digests: knownDigests, access: database.access,
+            waiting: unanswered.requests, largestHolder: largest, digests: knownDigests,
+            access: database.access,
             tenants: connections.tenants.namedIdentities)
     }
 }

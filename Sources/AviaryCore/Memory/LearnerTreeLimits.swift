@@ -21,8 +21,11 @@ struct LearnerTreeLimits: Sendable {
 
     func lowest(of voters: [ServerID], own: TreeLimit?) -> TreeLimit? {
         let others = voters.map { voter in
-            limits[voter].map { TreeLimit(bytes: $0.current, server: voter) }
+            limits[voter].map { TreeLimit(bytes: $0.current, of: $0.share, server: voter) }
         }
-        return ([own] + others).compactMap { $0 }.min { $0.bytes < $1.bytes }
+        let all = ([own] + others).compactMap { $0 }
+        return all.min { $0.bytes < $1.bytes }.map {
+            TreeLimit(bytes: $0.bytes, of: all.map(\.shareBytes).min(), server: $0.server)
+        }
     }
 }

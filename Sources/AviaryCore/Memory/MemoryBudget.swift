@@ -35,6 +35,10 @@ package struct MemoryBudget: Hashable, Sendable {
         treeBytes = limitBytes > 0 && settings.refusesGrowthWhenFull ? rest : nil
     }
 
+    /// The memory is measured again when it may have grown by this much.
+    package var measuringStepBytes: Int { (limitBytes ?? .max) / Self.measurementsPerLimit }
+    package static let measurementsPerLimit = 256
+
     /// The size limit of a multiRead from a client of Keeper.
     var longFrameBytes: Int { bufferBytes / 4 }
 
@@ -45,7 +49,7 @@ package struct MemoryBudget: Hashable, Sendable {
     func cacheBytes(treeBytes: Int) -> Int {
         min(
             max(0, min(treeShareBytes, measured.treeLimitBytes) - treeBytes) / 4,
-            Self.maximumCacheBytes)
+            Self.maximumCacheBytes, measured.cacheLimitBytes)
     }
 
     /// Above this many buffered bytes, even a client that is still reading its replies may be

@@ -8,20 +8,21 @@ extension ServerCore {
     /// On a leader, the lowest tree size limit of all voters, including the leader itself.
     package var treeLimit: TreeLimit? { pipeline.preparer.treeLimit }
 
-    /// Sets the memory limit, which may change while the server runs.
+    /// Sets the memory limit, which may change while the server runs, and relieves a shortage.
     ///
     /// - Parameter usedBytes: the measured memory of the process, if it counts against the limit.
+    @discardableResult
     package mutating func limitMemory(
-        to bytes: Int, usedBytes: Int? = nil, into output: inout StepEffects
-    ) {
+        to bytes: Int, usedBytes: Int? = nil, oldTrees: [OldTree] = [],
+        into output: inout StepEffects
+    ) -> MemoryRemedies {
         enter(&output)
         defer { leave(&output) }
         var budget = MemoryBudget(limitBytes: bytes, settings)
-        if let usedBytes, isTreeLoaded {
+        let use = memoryUse(processBytes: usedBytes, oldTrees: oldTrees)
+        if usedBytes != nil, isTreeLoaded {
             budget.measured = memoryBudget.measured
-            budget.measured.record(
-                usedBytes: usedBytes - bufferedBytes, treeBytes: tree.memoryBytes, limitBytes: bytes
-            )
+            budget.measured.record(use, limitBytes: bytes)
         }
         let former = exchange(&connections.buffers.budget, with: budget)
         updateCeiling()
@@ -30,6 +31,17 @@ extension ServerCore {
             announce(treeLimit: budget.currentTreeBytes)
         }
         connections.grantMemory(&context)
+        return database.relieve(use, &connections, &context)
+    }
+
+    /// Rises and falls with the memory that requests can take without logging as much.
+    package var unloggedMemoryBytes: Int {
+        database.watches.memory.byteCount &+ connections.fixedBytes &+ tree.nodes.retiredBytes
+    }
+
+    /// Frees the queues of idle connections. Call every few seconds.
+    package mutating func releaseIdleQueues() {
+        for index in connections.slots.indices { connections.slots[index].flow.releaseIdleQueue() }
     }
 
     /// Gives the buffers the memory that the tree leaves. Call when either has changed.
@@ -59,7 +71,7 @@ extension ServerCore {
 
     mutating func updateTreeLimit() {
         let own = memoryBudget.currentTreeBytes.map {
-            TreeLimit(bytes: $0, server: settings.server)
+            TreeLimit(bytes: $0, of: memoryBudget.treeBytes, server: settings.server)
         }
         let lowest = learnerTreeLimits.lowest(of: ensemble?.voters ?? [], own: own)
         pipeline.limitTree(to: settings.refusesGrowthWhenFull ? lowest : nil)

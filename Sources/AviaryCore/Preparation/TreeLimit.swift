@@ -4,11 +4,17 @@ package import AviaryWire
 package struct TreeLimit: Hashable, Sendable {
     package let bytes: Int
     package let server: ServerID
+    /// The limit before any measurement has lowered it.
+    let shareBytes: Int
+
+    init(bytes: Int, of shareBytes: Int? = nil, server: ServerID) {
+        (self.bytes, self.shareBytes, self.server) = (bytes, shareBytes ?? bytes, server)
+    }
 }
 
 /// Refuses writes that would make the tree larger than a voter can hold.
 extension WritePreparer {
-    /// A full tree may exceed its limit by `limit / reservesPerLimit`, but only for small nodes
+    /// A full tree may exceed its limit by `shareBytes / reservesPerLimit`, but only for small nodes
     /// that are ephemeral or below `/zookeeper`. This keeps locks, leader elections and operators'
     /// tools working.
     private static let reservesPerLimit = 32
@@ -38,7 +44,7 @@ extension WritePreparer {
             growth.forget(upTo: tree.lastProcessedZxid)
             let wanted = tree.memoryBytes + growth.memoryBytes + bytes
             reserveStartBytes = max(limit.bytes, min(reserveStartBytes, wanted - bytes))
-            let isInReserve = wanted - reserveStartBytes <= limit.bytes / Self.reservesPerLimit
+            let isInReserve = wanted - reserveStartBytes <= limit.shareBytes / Self.reservesPerLimit
             if wanted > limit.bytes, !(isInReserve && mayUseReserve(node, growing: bytes)) {
                 refusedGrowthCount += 1
                 if fullNotices.admits(at: requester.time) {

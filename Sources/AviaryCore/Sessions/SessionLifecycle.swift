@@ -73,6 +73,12 @@ struct SessionLifecycle: ~Copyable, Sendable {
         _ context: inout StepContext
     ) -> Handshake {
         var end = refusal(of: request, as: mode, last: database.tree.lastProcessedZxid, &context)
+        if end == nil, !connections[slot].isVisitor,
+            connections.pressure >= (request.session == .none ? .short : .critical)
+        {
+            end = .outOfMemory
+            context.statistics.sessionsRefusedForMemory += 1
+        }
         if end == nil, request.session == .none {
             end = connections.tenants.refusal(
                 ofNewSessionOn: &connections.slots[Int(slot)], database.access)

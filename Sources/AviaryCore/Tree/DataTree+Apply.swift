@@ -246,6 +246,7 @@ extension DataTree {
             at: header.time, extendedTypes: extendedTypes)
         digest &+= change.digest
         approximateDataSize += change.growth
+        nodes.retiredBytes &+= change.retiredBytes
         countQuota(at: path, nodes: 0, bytes: change.growth)
         writes.add(path, bytes: record.data?.byteCount ?? 0)
         events.add(.nodeDataChanged, at: path, acl: acls[change.acl])

@@ -72,7 +72,7 @@ package struct DataTree: ~Copyable, Sendable {
     package var snapshot: TreeSnapshot {
         TreeSnapshot(
             zxid: lastProcessedZxid, digest: digest, sessions: sessions, acls: acls, nodes: nodes,
-            extendedTypes: extendedTypes)
+            extendedTypes: extendedTypes, memoryBytes: memoryBytes)
     }
 
     /// The number of nodes. Unlike Apache's, it counts the root once.

@@ -106,6 +106,15 @@ struct NodeBytes: Sendable {
         if dataIsNull { fields.write(Int32(-1)) } else { fields.write(data) }
     }
 
+    /// The size of the allocation if a snapshot shares it, and otherwise 0.
+    mutating func sharedByteCount() -> Int {
+        unsafe isKnownUniquelyReferenced(&storage)
+            ? 0 : Self.overheadBytes + nameLength + dataLength
+    }
+
+    /// The object's header and the tag, with the allocator's header and average padding.
+    private static let overheadBytes = 36
+
     mutating func setData(_ data: RawSpan?) {
         // Most new values are as long as the old one, so overwriting in place saves an allocation.
         if let data, data.byteCount == dataLength, unsafe isKnownUniquelyReferenced(&storage) {

@@ -9,14 +9,30 @@ struct NodeTable: Sendable {
     /// The number of nodes in each chunk.
     private var used: ContiguousArray<UInt8> = []
     private(set) var count = 0
+    /// The running total of the chunks and values that were replaced while a snapshot shared them.
+    var retiredBytes = 0
+    /// See `TreeSnapshot.retaining`.
+    var lease: (any AnyObject & Sendable)?
 
     subscript(id: NodeID) -> Znode {
         _read {
             yield chunks[Int(id.rawValue) / Self.chunkSize][Int(id.rawValue) % Self.chunkSize]
         }
         _modify {
+            unshare(chunk: Int(id.rawValue) / Self.chunkSize)
             yield &chunks[Int(id.rawValue) / Self.chunkSize][Int(id.rawValue) % Self.chunkSize]
         }
+    }
+
+    @inline(__always)
+    private mutating func unshare(chunk: Int) {
+        let shared = unsafe chunks[chunk].withUnsafeBufferPointer {
+            Int(bitPattern: $0.baseAddress)
+        }
+        let own = unsafe chunks[chunk].withUnsafeMutableBufferPointer {
+            Int(bitPattern: $0.baseAddress)
+        }
+        if own != shared { retiredBytes &+= Self.chunkSize * MemoryLayout<Znode>.stride }
     }
 
     /// Reads a node in place. The subscript would copy it, and retain and release its references.
@@ -111,6 +127,8 @@ struct NodeTable: Sendable {
     }
 
     mutating func remove(_ id: NodeID) -> Znode.Remains {
+        let sharedBytes = self[id].sharedByteCount()
+        retiredBytes &+= sharedBytes
         let remains = self[id].vacate()
         let chunk = Int(id.rawValue) / Self.chunkSize
         used[chunk] -= 1

@@ -10,8 +10,12 @@ package struct SubtreeWalk: Sendable {
     private var path: [UInt8]
 
     /// The walk is empty if the node does not exist.
-    package init(_ path: Path, in tree: borrowing DataTree) {
-        self.tree = tree.snapshot
+    ///
+    /// - Parameter lease: registers the snapshot; see `TreeSnapshot.retaining`.
+    package init(
+        _ path: Path, in tree: borrowing DataTree, lease: (TreeSnapshot) -> TreeSnapshot = { $0 }
+    ) {
+        self.tree = lease(tree.snapshot)
         top = tree.find(path) ?? .none
         id = top
         self.path = path == .root ? [] : path.bytes

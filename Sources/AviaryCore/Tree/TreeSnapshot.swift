@@ -10,8 +10,17 @@ package struct TreeSnapshot: Sendable {
     /// The sessions' timeouts, in milliseconds.
     package let sessions: [SessionID: Int32]
     package let acls: ACLTable
-    let nodes: NodeTable
+    var nodes: NodeTable
     let extendedTypes: Bool
+    /// See `DataTree.memoryBytes`.
+    let memoryBytes: Int
+
+    /// A copy that keeps `lease` alive for as long as it, or any cursor over it, holds the nodes.
+    package func retaining(_ lease: any AnyObject & Sendable) -> TreeSnapshot {
+        var copy = self
+        copy.nodes.lease = lease
+        return copy
+    }
 
     package var nodeCount: Int { nodes.count }
 

@@ -101,11 +101,15 @@ struct Znode: Sendable {
     /// Sets only the data. For nodes that the digest does not cover.
     mutating func setData(_ data: RawSpan?) { bytes.setData(data) }
 
+    mutating func sharedByteCount() -> Int { bytes.sharedByteCount() }
+
     /// The changes made by a setData.
     struct DataChange {
         let acl: ACLTable.ID
         /// The change in the data's size, in bytes.
         let growth: Int
+        /// See `NodeTable.retiredBytes`.
+        let retiredBytes: Int
         /// The change to the tree's digest.
         let digest: UInt64
         let stat: Stat
@@ -120,13 +124,15 @@ struct Znode: Sendable {
         extendedTypes: Bool
     ) -> DataChange {
         let before = (dataLength, digestBefore ?? digestValue)
+        let retiredBytes = sharedByteCount()
         bytes.setData(data)
         self.content = content
         self.version = version
         mzxid = zxid
         mtime = time
         return DataChange(
-            acl: acl, growth: dataLength - before.0, digest: digestValue &- before.1,
+            acl: acl, growth: dataLength - before.0, retiredBytes: retiredBytes,
+            digest: digestValue &- before.1,
             stat: clientStat(extendedTypes: extendedTypes))
     }
 

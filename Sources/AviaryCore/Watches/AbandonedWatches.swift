@@ -45,6 +45,23 @@ extension Database {
         _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
         guard abandonedWatches.deadline <= context.now.monotonicMilliseconds else { return }
+        removeSliceOfAbandonedWatches(&connections, &context)
+    }
+
+    /// Frees this many bytes ahead of schedule, or a client could reconnect and set its watches faster
+    /// than its former ones are removed.
+    mutating func sweepAbandonedWatches(
+        byteCount: Int, _ connections: inout ConnectionTable, _ context: inout StepContext
+    ) {
+        let target = watches.memory.byteCount - byteCount
+        while watches.memory.byteCount > target, !abandonedWatches.isEmpty {
+            removeSliceOfAbandonedWatches(&connections, &context)
+        }
+    }
+
+    private mutating func removeSliceOfAbandonedWatches(
+        _ connections: inout ConnectionTable, _ context: inout StepContext
+    ) {
         var budget = AbandonedWatches.sliceSize
         while budget > 0, var last = abandonedWatches.connections.popLast() {
             let count = min(last.numbers.count, budget)

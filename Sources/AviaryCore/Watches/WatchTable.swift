@@ -56,12 +56,19 @@ package struct WatchTable: Sendable {
     private var dataCounts: [Int32] = []
     /// The number of watches of each tenant. A connection's watches on one path count as one.
     private(set) var tenantCounts = TenantCounts()
+    private(set) var memory = WatchMemory()
 
     init(hashSeed: UInt64) {
         hasher = ByteHasher(seed: hashSeed)
     }
 
     package var isEmpty: Bool { index.count == 0 }
+
+    /// The size of the larger table that a few more paths would allocate; 0 if there is room for them.
+    var imminentBytes: Int {
+        paths.count > paths.capacity - paths.capacity / 16
+            ? 2 * paths.capacity * MemoryLayout<WatchedPath>.stride : 0
+    }
 
     // MARK: Setting and removing
 
@@ -150,7 +157,9 @@ package struct WatchTable: Sendable {
                     slot: watcher.slot, modes: rest, tenants: watcher.tenants)
             }
         }
+        chargePath(number, sign: -1)
         paths[Int(number)].watchers = left
+        chargePath(number, sign: 1)
         if left.isEmpty { vacate(number) }
     }
 
@@ -299,14 +308,23 @@ package struct WatchTable: Sendable {
             countRecursive(path.raw, by: isRecursive ? 1 : -1)
         }
         if modes.isEmpty { tenantCounts.add(-1, to: watcher.tenants) }
+        chargePath(number, sign: -1)
         paths[Int(number)].watchers[slot] =
             modes.isEmpty ? nil : Watcher(slot: slot, modes: modes, tenants: watcher.tenants)
+        chargePath(number, sign: 1)
+    }
+
+    private mutating func chargePath(_ number: UInt32, sign: Int) {
+        memory.charge(
+            pathOfLength: paths[Int(number)].path.count, to: paths[Int(number)].watchers, sign: sign
+        )
     }
 
     private mutating func recount(
         _ number: UInt32, _ slot: UInt32, from old: WatchModes, to new: WatchModes
     ) {
         count += Self.weight(new) - Self.weight(old)
+        if old.isEmpty != new.isEmpty { memory.chargeWatch(to: slot, sign: old.isEmpty ? 1 : -1) }
         guard old.coversData != new.coversData else { return }
         let change: Int32 = new.coversData ? 1 : -1
         // The count that a connection or path has after gaining its first watch (1) or losing its

@@ -11,7 +11,7 @@ struct WatcherList: Sendable {
     private static let slotsPerPage = 256
 
     /// All watchers, until they fill a page. Most paths have very few.
-    private var few: [Watcher] = []
+    private(set) var few: [Watcher] = []
     /// After that, the watchers by `slot / slotsPerPage`. The last page is never empty.
     private var pages: [[Watcher]] = []
 

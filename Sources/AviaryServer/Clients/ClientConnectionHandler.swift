@@ -105,12 +105,13 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     /// Handles the result of the TLS handshake. Nothing is read until the handshake completes.
-    func secured(_ result: Result<TLSPeer?, TLSFailure>) {
+    func secured(_ result: Result<TLSPeer?, TLSFailure>, by encryption: PlaintextHandler) {
         guard let id, let context else { return }
         switch result {
         case .success(let peer):
             certificate = peer.map { ByteString($0.name) }
             records = FrameSplitter()
+            progress.encryption = encryption
             driver.secured(id, certificate: certificate)
         case .failure(let failure):
             let remote = RemoteAddress(context.channel.remoteAddress)
@@ -289,7 +290,9 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             requestTurn(inputBytes: outbox.inputBytes, outputBytes: outbox.withheldBytes)
         }
         guard next == .close else { return write(outbox.bytes) }
-        if outbox.discardsBacklog, hasBacklog(with: outbox.bytes) { return reset() }
+        if outbox.resets || outbox.discardsBacklog && hasBacklog(with: outbox.bytes) {
+            return reset()
+        }
         write(outbox.bytes)
         close()
     }
@@ -305,8 +308,6 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private static let negligibleBacklogBytes = 16 << 10
     /// A larger reply goes through the channel, which is then unwritable for as long as it holds it.
     private static let maximumDirectBytes = 64 << 10
-    /// NIOSSL's buffers keep the size of the largest flush, for each connection of a watch herd.
-    private static let maximumRecordsPerFlush = 128
 
     private func write(_ bytes: ByteBuffer) {
         guard bytes.readableBytes > 0, let context, !isClosing else { return }
@@ -324,11 +325,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         output = .unflushed
         if records == nil { return context.write(wrapOutboundOut(rest), promise: nil) }
         // NIOSSL encrypts each write separately, and sends all records together at the flush.
-        var count = 0
         while let part = records?.next(from: &rest) {
             context.write(wrapOutboundOut(part), promise: nil)
-            count += 1
-            if count.isMultiple(of: Self.maximumRecordsPerFlush) { context.flush() }
         }
     }
 

@@ -73,8 +73,8 @@ struct ClientListener: Sendable {
         try options?.setOption(.writeBufferWaterMark, value: .init(low: 1, high: 64 << 10))
         let client = ClientConnectionHandler(
             driver: driver, words: words, buffers: own, isPlain: tls == nil)
+        try options?.setOption(.recvAllocator, value: ReadBufferAllocator(own))
         guard let tls, let queue else {
-            try options?.setOption(.recvAllocator, value: ReadBufferAllocator(own))
             return try channel.pipeline.syncOperations.addHandler(client)
         }
         let place = queue.enter(on: loop)
@@ -86,13 +86,16 @@ struct ClientListener: Sendable {
                 driver.count { $0.addPlain(from: RemoteAddress(channel.remoteAddress)) }
                 return true
             }
-            let position = ChannelPipeline.SynchronousOperations.Position.before(client)
+            let ciphertext = CiphertextHandler(own)
+            let plaintext = PlaintextHandler(above: ciphertext)
+            try channel.pipeline.syncOperations.addHandlers(
+                [ciphertext, plaintext], position: .before(client))
             try tls.context.accept(
-                channel, at: position, expecting: tls.expectation(of: channel),
+                channel, at: .before(plaintext), expecting: tls.expectation(of: channel),
                 within: tls.handshakeTime
             ) { result in
                 place.leave()
-                client.secured(result.mapError(tls.explained))
+                client.secured(result.mapError(tls.explained), by: plaintext)
             }
             return true
         }

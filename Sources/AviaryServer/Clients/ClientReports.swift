@@ -123,6 +123,8 @@ extension ConnectionEnd {
         case .notAuthenticated: "not authenticated"
         case .unreadReplies: "too many unread replies"
         case .unfinishedRequest: "unfinished request"
+        case .watchMemory: "too many watches"
+        case .outOfMemory: "out of memory"
         }
     }
 
@@ -162,6 +164,11 @@ extension ConnectionEnd {
         case .notAuthenticated:
             "closed a client's connection: it sent a request before it authenticated, which "
                 + "enforce.auth.enabled or sessionRequireClientSASLAuth demands"
+        case .watchMemory(let bytes):
+            "closed a client's connection: memory is short, and its watches take \(bytes) bytes; "
+                + "check it for a watch leak, or raise the memory limit"
+        case .outOfMemory:
+            "refused a client: memory is short; aviary doctor shows what holds it"
         case .unfinishedRequest(let bytes):
             "closed a client's connection: memory is short, and it has stalled after \(bytes) bytes of a request"
         case .unreadReplies(let bytes):

@@ -10,6 +10,10 @@ struct SendProgress {
     /// The size of the last write, whose buffer stays allocated until all of it is sent.
     private var lastBytes = 0
     private var lastAcknowledged = 0
+    /// Nil without TLS.
+    var encryption: PlaintextHandler?
+
+    private var unencryptedBytes: Int { encryption?.queuedBytes ?? 0 }
 
     mutating func wrote(_ bytes: ByteBuffer) {
         writtenBytes += bytes.readableBytes
@@ -19,14 +23,19 @@ struct SendProgress {
     /// The channel's unsent bytes, and whether the client has acknowledged any since the last call.
     mutating func measure(_ channel: any Channel) -> BacklogReport {
         let acknowledged = acknowledgedBytes(on: channel)
+        let buffered = Self.bufferedBytes(of: channel)
+        let held =
+            unencryptedBytes > 0
+            ? buffered + max(unencryptedBytes, lastBytes) : max(buffered, lastBytes)
         return BacklogReport(
-            unsentBytes: channel.isWritable ? 0 : max(Self.bufferedBytes(of: channel), lastBytes),
+            unsentBytes: channel.isWritable ? 0 : held,
             hasProgressed: exchange(&lastAcknowledged, with: acknowledged) != acknowledged)
     }
 
     /// TLS adds bytes that `writtenBytes` omits, so this value only serves to detect a change.
     func acknowledgedBytes(on channel: any Channel) -> Int {
-        writtenBytes - Self.bufferedBytes(of: channel) - channel.unacknowledgedByteCount
+        writtenBytes - unencryptedBytes - Self.bufferedBytes(of: channel)
+            - channel.unacknowledgedByteCount
     }
 
     static func bufferedBytes(of channel: any Channel) -> Int {

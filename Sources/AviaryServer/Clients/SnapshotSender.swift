@@ -48,7 +48,8 @@ final class SnapshotSender {
         }
         monitor.audit(.snapshot, by: caller, isSuccess: true)
         channel.write(ByteBuffer(string: "snapshot \(snapshot.zxid)\n"), promise: nil)
-        SnapshotSender(SnapshotContent(snapshot), to: channel, caller, monitor).sendNext()
+        let content = SnapshotContent(monitor.lease(snapshot, to: channel))
+        SnapshotSender(content, to: channel, caller, monitor).sendNext()
         return nil
     }
 

@@ -88,7 +88,7 @@ struct DataDirectory: ~Copyable {
         self.supporters = supporters
         self.member = member
         log = TransactionLog(
-            files: logFiles, preallocateBytes: configuration.preAllocSizeKiB << 10,
+            files: logFiles, preallocateBytes: Self.preallocation(configuration, &notes),
             sizeLimitBytes: configuration.txnLogSizeLimitKiB << 10,
             lastZxid: tree.lastProcessedZxid)
         snapshots = store
@@ -98,6 +98,22 @@ struct DataDirectory: ~Copyable {
         replayed = recovery.replayed
         self.notes = notes + recovery.notes
         self.tree = tree
+    }
+
+    private static let maximumPreallocationKiB = 256 << 10
+    private static let preallocationsPerDisk = 16
+
+    private static func preallocation(_ configuration: ServerConfiguration, _ notes: inout [String])
+        -> Int
+    {
+        if configuration.preAllocSizeKiB > maximumPreallocationKiB {
+            notes.append("preAllocSize is in KiB, and is capped at \(maximumPreallocationKiB)")
+        }
+        let bytes = min(configuration.preAllocSizeKiB, maximumPreallocationKiB) << 10
+        guard let disk = Files.space(at: configuration.logDirectory), disk.size > 0 else {
+            return bytes
+        }
+        return min(bytes, disk.size / preallocationsPerDisk)
     }
 
     private static func supporters(in files: borrowing PosixFiles, _ notes: inout [String])

@@ -10,55 +10,63 @@ import Zab
 /// The disk operations of an ensemble member. A standalone server uses only one of them: installing
 /// a snapshot.
 extension DiskThreads {
-    /// Executes one disk operation. An error leaves the disk's state unknown, so it is not retried.
+    /// Executes one disk operation. On a full disk it waits for room, if it can be repeated. Any other
+    /// error leaves the disk's state unknown.
     func carryOut(_ order: StepEffects.Disk, _ driver: ServerDriver) -> Bool {
         if order.cancelsSnapshots { cancelSnapshots() }
-        do throws(StorageError) {
+        let need: Purger.Store.Need? =
             switch order {
-            case .saveEpochs(let accepted, let current):
-                try member.withLock { member throws(StorageError) in
-                    try member?.saveEpochs(accepted: accepted, current: current)
-                }
-                driver.done(.epochsSaved)
-            case .quarantine: try quarantine()
-            case .finishRecovery:
-                try member.withLock { member throws(StorageError) in try member?.finishRecovery() }
-            case .noteEnsembleExists:
-                try member.withLock { member throws(StorageError) in
-                    try member?.noteEnsembleExists()
-                }
-            case .saveSummary(let summary):
-                pendingNote.withLock { $0 = nil }
-                try member.withLock { member throws(StorageError) in try member?.save(summary) }
-            case .saveMembership(let membership): try save(membership, driver)
-            case .saveLeaderVoters(let list):
-                try member.withLock { member throws(StorageError) in
-                    try member?.save(leaderVoters: list)
-                }
-            case .truncate(let zxid, let reloadsTree):
-                try truncate(after: zxid)
-                let event = QuorumPeer.Event.truncated(after: zxid)
-                if reloadsTree {
-                    driver.reloaded(try recoverTree(), for: event)
-                } else {
-                    driver.done(event)
-                }
-            case .release: break
-            case .reloadTree:
-                logger.notice(
-                    "the leader's snapshot did not arrive; reloading this member's own data")
-                try log.withLock { log throws(StorageError) in try log.roll() }
-                driver.reloaded(try recoverTree(), for: .treeReloaded)
-            case .installSnapshot(let snapshot):
-                try install(snapshot, driver)
-                driver.snapshotInstalled()
-            case .append, .rollLog, .writeSnapshot, .noteCommitted:
-                preconditionFailure("handled by `carryOutOrders`")
+            case .truncate, .reloadTree: nil
+            case .installSnapshot: .snapshot
+            default: .markers
             }
-            return true
-        } catch {
-            failed(error)
-            return false
+        return retry(driver, while: { $0.isOutOfSpace && need != nil }, needing: need ?? .markers) {
+            () throws(StorageError) in
+            try attempt(order, driver)
+        }
+    }
+
+    private func attempt(_ order: StepEffects.Disk, _ driver: ServerDriver) throws(StorageError) {
+        switch order {
+        case .saveEpochs(let accepted, let current):
+            try member.withLock { member throws(StorageError) in
+                try member?.saveEpochs(accepted: accepted, current: current)
+            }
+            driver.done(.epochsSaved)
+        case .quarantine: try quarantine()
+        case .finishRecovery:
+            try member.withLock { member throws(StorageError) in try member?.finishRecovery() }
+        case .noteEnsembleExists:
+            try member.withLock { member throws(StorageError) in
+                try member?.noteEnsembleExists()
+            }
+        case .saveSummary(let summary):
+            pendingNote.withLock { $0 = nil }
+            try member.withLock { member throws(StorageError) in try member?.save(summary) }
+        case .saveMembership(let membership): try save(membership, driver)
+        case .saveLeaderVoters(let list):
+            try member.withLock { member throws(StorageError) in
+                try member?.save(leaderVoters: list)
+            }
+        case .truncate(let zxid, let reloadsTree):
+            try truncate(after: zxid)
+            let event = QuorumPeer.Event.truncated(after: zxid)
+            if reloadsTree {
+                driver.reloaded(try recoverTree(), for: event)
+            } else {
+                driver.done(event)
+            }
+        case .release: break
+        case .reloadTree:
+            logger.notice(
+                "the leader's snapshot did not arrive; reloading this member's own data")
+            try log.withLock { log throws(StorageError) in try log.roll() }
+            driver.reloaded(try recoverTree(), for: .treeReloaded)
+        case .installSnapshot(let snapshot):
+            try install(snapshot, driver)
+            driver.snapshotInstalled()
+        case .append, .rollLog, .writeSnapshot, .noteCommitted:
+            preconditionFailure("handled by `carryOutOrders`")
         }
     }
 

@@ -30,10 +30,9 @@ final class DiskThreads: Sendable {
     /// An ensemble member's additional files; nil in a standalone server.
     let member: Mutex<MemberFiles?>
     private let health = Mutex(Health())
-    /// How many snapshots a purge retains; nil if purging is disabled.
-    private let snapshotsToKeep: Int?
-    private let retention: Retention
-    private let retentionNotices = Mutex(NoticePace(perMinute: 1))
+    private let purger: Purger
+    /// Lifts the rate limit of snapshots, whose old trees might not fit into memory.
+    let hurriesSnapshots = Atomic(false)
     private let slowSyncMilliseconds: Int64
     private let measured: Mutex<DiskStatistics>
     private let memory = Mutex(Memory())
@@ -56,9 +55,7 @@ final class DiskThreads: Sendable {
         self.log = Mutex(log)
         self.snapshots = Mutex(snapshots)
         self.member = Mutex(member)
-        let purges = configuration.autopurgeIntervalMilliseconds > 0
-        snapshotsToKeep = purges ? configuration.autopurgeSnapRetainCount : nil
-        retention = configuration.retention
+        purger = Purger(configuration, logger)
         slowSyncMilliseconds = Int64(configuration.fsyncWarningThresholdMilliseconds)
         measured = Mutex(statistics)
         dataArguments = configuration.dataArguments
@@ -178,9 +175,24 @@ final class DiskThreads: Sendable {
         _ body: (inout TransactionLog<PosixFiles>) throws(StorageError) -> Void
     ) -> Bool {
         health.withLock { $0.busySince = Clock.now.monotonicMilliseconds }
+        return retry(
+            driver, while: { $0.code == .failed },
+            needing: .log(byteCount: log.withLock { $0.pendingByteCount })
+        ) { () throws(StorageError) in
+            try log.withLock { log throws(StorageError) in try body(&log) }
+        }
+    }
+
+    /// Repeats an operation of the log thread until it succeeds, and makes room for it on a full disk.
+    ///
+    /// - Returns: false if the server stops, or the failure is permanent.
+    func retry(
+        _ driver: ServerDriver, while isTransient: (StorageError) -> Bool,
+        needing need: @autoclosure () -> Purger.Store.Need, _ body: () throws(StorageError) -> Void
+    ) -> Bool {
         while true {
             do throws(StorageError) {
-                try log.withLock { log throws(StorageError) in try body(&log) }
+                try body()
                 let isRecovered = health.withLock { $0.succeeded() }
                 if isRecovered {
                     driver.storageHealthChanged()
@@ -188,11 +200,11 @@ final class DiskThreads: Sendable {
                 }
                 return true
             } catch {
-                guard error.code == .failed else {
+                guard isTransient(error) else {
                     failed(error)
                     return false
                 }
-                if error.isOutOfSpace && freeDiskSpace() { continue }
+                if error.isOutOfSpace && makeRoom(for: need()) { continue }
                 reportFailure(error, driver)
             }
             if driver.isStopped { return false }
@@ -202,59 +214,11 @@ final class DiskThreads: Sendable {
 
     private static let retrySeconds: UInt32 = 1
 
-    /// Deletes the files that recovery does not need, to free space for the log.
-    ///
-    /// - Returns: false if there are no such files, or if a snapshot is being written, since
-    ///   waiting for the snapshot would take too long.
-    private func freeDiskSpace() -> Bool {
-        let hasSpace = snapshots.withLockIfAvailable { store in
-            do throws(StorageError) {
-                if try dropRetained(from: &store) { return true }
-                guard try store.freeDiskSpace() else { return false }
-                logger.warning(
-                    "the disk was full; deleted the replaced.* files and any logs kept for learners"
-                )
-                return true
-            } catch {
-                logger.error("could not free disk space", metadata: ["error": "\(error)"])
-                return false
-            }
-        }
-        return hasSpace == true
-    }
-
-    /// - Returns: whether any files were deleted.
-    private func dropRetained(from store: inout SnapshotStore<PosixFiles>) throws(StorageError)
-        -> Bool
-    {
-        guard let snapshotsToKeep, retention.isEnabled,
-            try store.dropRetained(keeping: snapshotsToKeep)
-        else { return false }
-        logger.warning(
-            "the disk was full; deleted the history that autopurge.retainTime or retainBytes had kept"
-        )
-        return true
-    }
-
-    private func reportShortRetention() {
-        guard retentionNotices.withLock({ $0.admits(at: Clock.now.monotonicMilliseconds) }) else {
-            return
-        }
-        logger.warning(
-            "the disk is filling, so less history is kept than autopurge.retainTime or retainBytes asks"
-        )
-    }
-
-    private func purge(_ store: inout SnapshotStore<PosixFiles>, _ driver: ServerDriver)
-        throws(StorageError)
-    {
-        guard let snapshotsToKeep else { return }
-        let conditions = Retention.Conditions(snapshots: store.directory, logs: store.logDirectory)
-        let isShortOfSpace = try store.purge(
-            keeping: snapshotsToKeep,
-            sparingLogAfter: driver.enter { core, _, _ in core.neededLog },
-            freeBytes: conditions.logDisk.free, retaining: (retention, conditions))
-        if isShortOfSpace { reportShortRetention() }
+    /// - Returns: false if nothing can be deleted, if damaged files await their repair, or if a snapshot
+    ///   is being written, since waiting for it would take too long.
+    private func makeRoom(for need: Purger.Store.Need) -> Bool {
+        if member.withLock({ $0?.isDamaged }) == true { return false }
+        return snapshots.withLockIfAvailable { purger.makeRoom(in: &$0, for: need) } == true
     }
 
     private func reportFailure(_ error: StorageError, _ driver: ServerDriver) {
@@ -308,6 +272,7 @@ final class DiskThreads: Sendable {
     var isDataDirWritable: Bool { dataDirHealth.withLock { !$0.isStalled } }
 
     private func write(_ snapshot: TreeSnapshot, _ driver: ServerDriver) {
+        let snapshot = driver.oldTrees.lease(snapshot, to: .snapshot, end: cancelSnapshots)
         let ordered = cancellations.load(ordering: .sequentiallyConsistent)
         snapshotThread.submit { state in
             guard case .active = state else { return }
@@ -325,18 +290,24 @@ final class DiskThreads: Sendable {
                         if isCancelled() {
                             throw StorageError(.failed, "the snapshot was cancelled")
                         }
-                        pace.wrote(count)
+                        if self.hurriesSnapshots.load(ordering: .relaxed) {
+                            pace = Pace(bytesPerSecond: Self.snapshotBytesPerSecond)
+                        } else {
+                            pace.wrote(count)
+                        }
                     }
                     let taken = Clock.now.monotonicMilliseconds - start
                     self.measured.withLock { $0.snapshotTimes.add(taken) }
                     self.logger.debug("snapshot written", metadata: ["zxid": "\(snapshot.zxid)"])
-                    if !isCancelled() { try self.purge(&store, driver) }
+                    if isCancelled() { return }
+                    try self.purger.purge(
+                        &store, sparingLogAfter: driver.enter { core, _, _ in core.neededLog })
                 } catch {
                     if isCancelled() { return self.logger.info("snapshot cancelled") }
                     self.measured.withLock { $0.snapshotErrors += 1 }
                     self.logger.error("snapshot failed", metadata: ["error": "\(error)"])
                     // Only a snapshot that succeeds is followed by a purge, so make room for the next.
-                    if error.isOutOfSpace { _ = try? self.dropRetained(from: &store) }
+                    if error.isOutOfSpace { self.purger.makeRoom(in: &store, for: .snapshot) }
                 }
             }
             driver.enter { core, effects, now in

@@ -24,6 +24,8 @@ struct MemberFiles: ~Copyable, Sendable {
         self.epochFiles = epochFiles
     }
 
+    var isDamaged: Bool { state.repair != nil }
+
     mutating func saveEpochs(accepted: Int64, current: Int64) throws(StorageError) {
         try EpochFiles.save(accepted: accepted, current: current, in: &epochFiles)
     }

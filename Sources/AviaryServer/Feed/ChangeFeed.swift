@@ -27,8 +27,10 @@ final class ChangeFeed: Sendable {
     /// Streams take turns here. Learners read the log on another thread, so they never wait for a stream.
     let queue = DispatchQueue(label: "aviary.feed")
     private let counts = Mutex<[Slot: Int]>([:])
-    /// A continuous backup has confirmed that it has every transaction up to this time; 0 if none has.
-    private let backupMilliseconds = Atomic<Int64>(0)
+    /// A continuous backup has confirmed that it has every transaction up to this time; nil if none has.
+    private let backedUpTo = Mutex<Now?>(nil)
+    /// A larger difference between the two clocks means that the wall clock was set back.
+    private static let clockToleranceMilliseconds: Int64 = 1000
 
     /// - Returns: false if the limit is reached.
     func take(_ slot: Slot) -> Bool {
@@ -42,7 +44,21 @@ final class ChangeFeed: Sendable {
     func release(_ slot: Slot) { counts.withLock { $0[slot, default: 0] -= 1 } }
 
     func noteBackup(upTo milliseconds: Int64) {
-        backupMilliseconds.max(min(milliseconds, Clock.wallMilliseconds), ordering: .relaxed)
+        let now = Clock.now
+        let time = min(milliseconds, now.wallMilliseconds)
+        guard time > backupMilliseconds else { return }
+        let age = now.wallMilliseconds - time
+        backedUpTo.withLock {
+            $0 = Now(monotonicMilliseconds: now.monotonicMilliseconds - age, wallMilliseconds: time)
+        }
+    }
+
+    private var backupMilliseconds: Int64 {
+        guard let time = backedUpTo.withLock({ $0 }) else { return 0 }
+        let now = Clock.now
+        let aged = now.wallMilliseconds - (now.monotonicMilliseconds - time.monotonicMilliseconds)
+        return time.wallMilliseconds - aged > Self.clockToleranceMilliseconds
+            ? aged : time.wallMilliseconds
     }
 
     var families: [PrometheusText.Family] {
@@ -55,7 +71,7 @@ final class ChangeFeed: Sendable {
             PrometheusText.Family(
                 "aviary_backup_timestamp_seconds", .gauge,
                 "A continuous backup from this server has synced all writes up to this time; 0 if there was none.",
-                [([], Double(backupMilliseconds.load(ordering: .relaxed)) / 1000)]),
+                [([], Double(backupMilliseconds) / 1000)]),
         ]
     }
 }

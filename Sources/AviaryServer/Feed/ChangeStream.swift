@@ -152,7 +152,8 @@ package final class ChangeStream: Sendable {
         }
         let (source, walk, hasRoom) = monitor.read {
             (
-                FeedSource($0), takesTree ? SubtreeWalk(format.path, in: $0.tree) : nil,
+                FeedSource($0),
+                takesTree ? SubtreeWalk(format.path, in: $0.tree, lease: lease) : nil,
                 $0.hasRoomForFeed
             )
         }
@@ -169,6 +170,13 @@ package final class ChangeStream: Sendable {
             streamedBytes: bytes.count, operation: format == .backup ? "backup" : "changes",
             path: format.path, to: caller)
         return bytes
+    }
+
+    private func lease(_ tree: TreeSnapshot) -> TreeSnapshot {
+        driver.oldTrees.lease(tree, to: .export) { [weak self] in
+            guard let self else { return }
+            monitor.feed.queue.async { self.state.withLock { $0.stream.dropTree() } }
+        }
     }
 
     private static func open(_ directory: String) throws(FeedError) -> PosixFiles {

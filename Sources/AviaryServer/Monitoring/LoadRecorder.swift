@@ -40,20 +40,23 @@ final class LoadRecorder: Sendable {
     ) {
         queue.async { [self] in
             guard channel?.isActive ?? true else { return }
-            takeReading()
+            let reading = takeReading()
             let connected = Set(
                 driver.state.withLock { $0.core.connectionViews }.map { "\($0.session)" })
-            completion(history.withLock { $0.report(seconds: seconds, connected: connected) })
+            var report = history.withLock { $0.report(seconds: seconds, connected: connected) }
+            report.largestHolder = MemoryHolder(in: reading)
+            completion(report)
         }
     }
 
-    private func takeReading() {
+    @discardableResult
+    private func takeReading() -> LoadReading {
         let reading = driver.state.withLock { $0.core.takeLoadReading(at: Clock.now) }
         let streamed = streams.withLock { exchange(&$0, with: StreamLoad()) }
         let stall = history.withLock {
             $0.add(reading, streams: streamed, at: Clock.now.monotonicMilliseconds)
         }
-        guard let stall else { return }
+        guard let stall else { return reading }
         let worst = stall.worst
         var metadata: Logger.Metadata = [
             "count": "\(max(1, stall.count))", "cause": "\(worst.cause.rawValue)",
@@ -63,5 +66,6 @@ final class LoadRecorder: Sendable {
         metadata["session"] = worst.client.session.map { .string($0) }
         metadata["path"] = worst.path.map { .string($0) }
         driver.logger.notice("slow requests; aviary top --slow lists them", metadata: metadata)
+        return reading
     }
 }

@@ -24,7 +24,7 @@ struct MemoryWarning: Sendable {
                 return
             }
             logger.warning(
-                "memory use is approaching the limit; raise the limit to twice the use, or delete nodes",
+                "memory use is approaching the limit; aviary doctor shows what holds it",
                 metadata: ["residentMiB": "\(resident >> 20)", "limitMiB": "\(limit >> 20)"])
         }
     }

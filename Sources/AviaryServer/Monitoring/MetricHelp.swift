@@ -6,6 +6,9 @@ enum MetricHelp {
         "log_writable", "sequence_numbers_used_percent", "tls_certificate_days_left",
         "tls_reload_failed", "admin_port_claimable", "audit_lines_dropped", "memory_limit_bytes",
         "memory_tree_bytes", "memory_tree_limit_bytes", "memory_buffer_bytes",
+        "memory_cache_bytes", "memory_connection_bytes", "memory_watch_bytes",
+        "memory_old_tree_bytes",
+        "memory_unexplained_bytes", "memory_refused_sessions_total", "standard_response_max_bytes",
         "memory_refused_writes_total", "memory_dropped_connections_total", "slow_requests_total",
         "election_held_connections_total", "election_closed_connections_total",
         "election_resubmitted_requests_total", "election_disconnects_total",
@@ -110,7 +113,19 @@ enum MetricHelp {
         "memory_buffer_bytes":
             "Pending requests, and the backlogs of clients that are behind with reading.",
         "memory_refused_writes_total": "Writes that this leader refused because the tree was full.",
-        "memory_dropped_connections_total": "Connections closed to free their backlogs.",
+        "memory_dropped_connections_total":
+            "Connections closed to free their backlogs or their watches.",
+        "memory_refused_sessions_total":
+            "Attempts to open or resume a session that were refused for lack of memory.",
+        "memory_cache_bytes": "Cached listings and paths.",
+        "memory_connection_bytes": "The fixed cost of the client connections.",
+        "memory_watch_bytes": "The memory of all watches.",
+        "memory_old_tree_bytes":
+            "Old versions of the tree, kept for snapshots, backups and feed listings.",
+        "memory_unexplained_bytes":
+            "Measured memory that no other gauge counts, such as the program and holes in the heap.",
+        "standard_response_max_bytes":
+            "Bytes of the longest reply to a client without Keeper's extensions.",
         "min_client_response_size": "Bytes of the shortest reply.",
         "min_latency": "Shortest time from a request to its reply, in ms.",
         "min_proposal_size": "Bytes of the shortest proposal.",

@@ -30,6 +30,7 @@ extension Metrics {
         counter("slow_requests_total", s.slowRequests)
         counter("memory_refused_writes_total", s.growthRefused)
         counter("memory_dropped_connections_total", s.backlogsDropped)
+        counter("memory_refused_sessions_total", s.sessionsRefusedForMemory)
         counter("election_held_connections_total", s.connectionsHeld)
         counter(
             "election_closed_connections_total", s.connectionsClosedByElections.values.reduce(0, +))
@@ -40,6 +41,7 @@ extension Metrics {
         gauge("last_client_response_size", s.responseSizes.last)
         gauge("min_client_response_size", s.responseSizes.minimum)
         gauge("max_client_response_size", s.responseSizes.maximum)
+        gauge("standard_response_max_bytes", s.maximumStandardResponseBytes)
         gauge("auth_failed_count", s.authFailures)
         addCounters(s)
         for reason in HoldFailure.allCases {

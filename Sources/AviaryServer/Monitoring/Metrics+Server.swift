@@ -48,6 +48,12 @@ extension Metrics {
             gauge("disk_free_bytes", fullest.free)
             gauge("disk_size_bytes", fullest.size)
         }
+        let use = driver.memoryUse
+        gauge("memory_cache_bytes", use.caches)
+        gauge("memory_connection_bytes", use.connections)
+        gauge("memory_watch_bytes", use.watches)
+        gauge("memory_old_tree_bytes", use.oldTrees)
+        gauge("memory_unexplained_bytes", use.unexplained)
         if let memory = Memory.processBytes { gauge("memory_resident_bytes", memory.resident) }
         gauge("memory_limit_bytes", configuration.configuration.core.effectiveMemoryLimit)
         gauge("fsync_threshold_exceed_count", driver.diskStatistics.slowSyncs)

@@ -51,6 +51,9 @@ final class PeerLinks {
         didSet { learners.queues = learnerQueues }
     }
 
+    /// Counts the snapshots that are being sent to learners.
+    var oldTrees: OldTrees?
+
     var learnerTraffic: [LearnerTraffic] { learners.traffic }
 
     /// The members' addresses, including this server's. A change does not close existing
@@ -195,7 +198,7 @@ final class PeerLinks {
         case .sendToLearner(let message, let link): learners.send(message, to: link)
         case .sendToLearners: preconditionFailure("a broadcast is sent as a whole")
         case .sendSnapshot(let zxid, let snapshot, let link):
-            learners.send(snapshot, zxid, to: link)
+            learners.send(oldTrees?.lease(snapshot, to: .learner) ?? snapshot, zxid, to: link)
         case .readLog(let first, let last, let link): read(first...last, for: link)
         case .awaitDrain(let link): learners.awaitDrain(of: link)
         case .disconnectLearner(let link): learners.disconnect(link)

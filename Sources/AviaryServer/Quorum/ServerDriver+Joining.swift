@@ -40,6 +40,7 @@ extension ServerDriver {
             self.links.value?.moveClientPorts = clients.move
             self.links.value?.security.driver = self
             self.links.value?.learnerQueues = self.learnerQueues
+            self.links.value?.oldTrees = self.oldTrees
             self.links.value?.leader.unsyncedBytes = { self.unsyncedBytes }
         }
         try await openPorts(attempts: configuration.electionPortBindRetry)

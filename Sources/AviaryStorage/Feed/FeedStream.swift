@@ -22,6 +22,8 @@ package struct FeedStream: Sendable {
         case listing(SubtreeWalk, FeedCursor)
         case sendingSnapshot(SnapshotContent, FeedCursor)
         case following(FeedReader)
+        /// After `dropTree`.
+        case interrupted
     }
 
     package static let markIntervalMilliseconds: Int64 = 1000
@@ -56,8 +58,13 @@ package struct FeedStream: Sendable {
     package var holdsTree: Bool {
         switch stage {
         case .listing, .sendingSnapshot: true
-        case .needsTree, .following: false
+        case .needsTree, .following, .interrupted: false
         }
+    }
+
+    /// Frees the old tree at once. The stream ends with its next step.
+    package mutating func dropTree() {
+        if holdsTree { stage = .interrupted }
     }
 
     /// Whether there is nothing to produce before the source changes or a mark is due.
@@ -65,7 +72,7 @@ package struct FeedStream: Sendable {
         guard let source, now.monotonicMilliseconds < markDue else { return false }
         switch stage {
         case .needsTree: return true
-        case .listing, .sendingSnapshot: return false
+        case .listing, .sendingSnapshot, .interrupted: return false
         case .following(let reader):
             guard source.servingSince == servingSince else { return false }
             let goal = logged.isWaiting(with: source) ? logged.latest?.source : source
@@ -98,6 +105,9 @@ package struct FeedStream: Sendable {
         switch stage {
         case .listing(let walk, let cursor): list(walk, cursor, at: now)
         case .sendingSnapshot(let content, let cursor): send(content, cursor, at: now)
+        case .interrupted:
+            throw FeedError(
+                .behind, "this member is short of memory; read faster, or try another member")
         case .needsTree:
             if source == nil { throw Self.noQuorum }
             if now.monotonicMilliseconds >= markDue { mark(nil, isCurrent: false, at: now) }

@@ -47,6 +47,9 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
         self.lastZxid = lastZxid
     }
 
+    /// The size of the entries that the next `flush` writes.
+    package var pendingByteCount: Int { pending.readableBytes }
+
     /// Buffers a transaction for the next `flush`.
     ///
     /// - Precondition: the zxid is higher than all before it.

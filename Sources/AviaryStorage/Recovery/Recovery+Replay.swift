@@ -222,7 +222,7 @@ extension Recovery {
         try files.close(last.name)
     }
 
-    /// Truncates a log before a torn entry, and saves the removed bytes.
+    /// Truncates a log before a torn entry, and saves the removed bytes if there is room.
     private mutating func cut<Files: FileSystem & ~Copyable>(
         _ repair: LogRepair, _ files: inout Files
     ) throws(StorageError) {
@@ -230,13 +230,20 @@ extension Recovery {
         let copy = FileNames.torn(name, at: repair.offset)
         var window = FileWindow(name: name, size: repair.log.size)
         let end = try window.endOfContent(files, from: repair.offset) ?? repair.offset
-        try FileCopy.copy(repair.offset..<end, of: repair.log, to: copy, in: &files)
+        var outcome = "kept it as \(copy)"
+        do throws(StorageError) {
+            try FileCopy.copy(repair.offset..<end, of: repair.log, to: copy, in: &files)
+        } catch {
+            guard error.isOutOfSpace else { throw error }
+            try files.removeDurably([copy])
+            outcome = "the disk has no room for a copy"
+        }
         try files.syncDirectory()
         guard try shorten(repair, &files) else { return }
         let what = hasTornBatch ? "batch" : "entry, which was never acknowledged,"
         notes.append(
             "truncated a torn \(what) from \(name) at "
-                + "offset \(repair.offset); kept it as \(copy)")
+                + "offset \(repair.offset); \(outcome)")
     }
 
     /// Truncates a log if possible. A read-only log, such as another user's, can stay as it is: new

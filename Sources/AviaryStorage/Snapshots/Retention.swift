@@ -24,11 +24,14 @@ package struct Retention: Hashable, Sendable {
         let wallMilliseconds: Int64
         let snapshotDisk: Space
         package let logDisk: Space
+        let isOneDisk: Bool
 
-        package init(wallMilliseconds: Int64, snapshotDisk: Space, logDisk: Space) {
+        package init(wallMilliseconds: Int64, snapshotDisk: Space, logDisk: Space, isOneDisk: Bool)
+        {
             self.wallMilliseconds = wallMilliseconds
             self.snapshotDisk = snapshotDisk
             self.logDisk = logDisk
+            self.isOneDisk = isOneDisk
         }
     }
 
@@ -45,8 +48,7 @@ package struct Retention: Hashable, Sendable {
         var kept = (
             snapshots: snapshots.reduce(0) { $0 + $1.size }, logs: logs.reduce(0) { $0 + $1.size }
         )
-        // Two directories with the same size are taken to be on one disk.
-        let isOneDisk = conditions.snapshotDisk.size == conditions.logDisk.size
+        let isOneDisk = conditions.isOneDisk
         let reserve = 2 * ((snapshots.last?.size ?? 0) + (logs.map(\.size).max() ?? 0))
         var missing = (
             snapshots: Self.shortage(conditions.snapshotDisk, reserve: reserve),

@@ -103,6 +103,8 @@ extension SnapshotStore where Files: ~Copyable {
     ///
     /// - Returns: whether any files were deleted.
     package mutating func freeDiskSpace() throws(StorageError) -> Bool {
+        // During a repair, the replaced files may be the only copy of some writes.
+        if try files.contains(Repair.marker) { return false }
         let hadSnapshots = try ReplacedFiles.removeAll(&files)
         let logs = LogFile.sorted(try logFiles.list()).filter(exchange(&spared, with: []).contains)
         for log in logs { try logFiles.remove(log.name) }

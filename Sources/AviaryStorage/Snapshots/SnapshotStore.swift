@@ -71,10 +71,7 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
         try ReplacedFiles.purge(&files)
         if logFiles.directory != files.directory { try ReplacedFiles.purge(&logFiles) }
         let snapshots = SnapshotFile.sorted(try files.list())
-        var kept: [SnapshotFile] = []
-        for snapshot in snapshots.reversed() where kept.count < count {
-            if whole.contains(snapshot) || isReadable(snapshot) { kept.append(snapshot) }
-        }
+        let kept = newestIntact(count, of: snapshots)
         whole = kept
         guard kept.count == count, var oldest = kept.last?.zxid else { return false }
         let logs = LogFile.sorted(try logFiles.list())
@@ -102,6 +99,16 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
         let before = try files.list().count + logFiles.list().count
         try purge(keeping: count)
         return try files.list().count + logFiles.list().count < before
+    }
+
+    /// Up to `count` snapshots with the right checksum, the newest first.
+    mutating func newestIntact(_ count: Int, of snapshots: [SnapshotFile]) -> [SnapshotFile] {
+        var intact: [SnapshotFile] = []
+        for snapshot in snapshots.reversed() where intact.count < count {
+            if !whole.contains(snapshot), isReadable(snapshot) { whole.append(snapshot) }
+            if whole.contains(snapshot) { intact.append(snapshot) }
+        }
+        return intact
     }
 
     /// A snapshot that cannot be read counts as corrupt.

@@ -60,10 +60,11 @@ package struct Repair: Sendable {
         in store: inout SnapshotStore<Files>
     ) throws(StorageError) -> ReplacedFiles? {
         if hasBegun { return nil }
+        let isRestart = try store.files.contains(Self.marker)
         try LineageFile.save(known, named: Self.marker, in: &store.files)
         // Skip the retention limit when a repair restarts, because it could delete the damaged
         // files that the first attempt saved.
-        if cause.file != Self.marker {
+        if !isRestart {
             try ReplacedFiles.trim(
                 to: ReplacedFiles.maximumCount - 1, &store.files, logs: &store.logFiles)
         }

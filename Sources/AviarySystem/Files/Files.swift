@@ -2,6 +2,7 @@ import CGlibc
 import Glibc
 
 package struct FileStatus: Sendable {
+    package let device: UInt64
     package let inode: UInt64
     package let size: Int
     /// The modification time in seconds since 1970.
@@ -36,7 +37,8 @@ package enum Files {
             unsafe aviary_look(AT_FDCWD, path, followsLinks ? 0 : AT_SYMLINK_NOFOLLOW, &file)
         }
         return FileStatus(
-            inode: file.inode, size: Int(file.size), modified: file.modified, mode: file.mode,
+            device: file.device, inode: file.inode, size: Int(file.size), modified: file.modified,
+            mode: file.mode,
             owner: file.owner, group: file.group, isDirectory: file.is_directory != 0,
             allocatedBytes: Int(file.allocated))
     }

@@ -6,6 +6,8 @@ extension Retention.Conditions {
         self.init(
             wallMilliseconds: Clock.wallMilliseconds,
             snapshotDisk: Files.space(at: snapshots) ?? (0, 0),
-            logDisk: Files.space(at: logs) ?? (0, 0))
+            logDisk: Files.space(at: logs) ?? (0, 0),
+            isOneDisk: (try? Files.status(of: snapshots).device)
+                == (try? Files.status(of: logs).device))
     }
 }

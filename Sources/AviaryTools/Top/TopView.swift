@@ -29,6 +29,11 @@ struct TopView: Sendable {
         lines += summary.members.compactMap { member in
             member.problem.map { "Not measured: \(member.name) \($0)" }
         }
+        if groupings.count > 1 {
+            lines += summary.members.compactMap { member in
+                member.largestHolder.map { "Memory on \(member.name): \($0.phrase)" }
+            }
+        }
         if summary.restricted {
             lines.append(
                 "Not logged in as an administrator: identities and private paths are hidden.")

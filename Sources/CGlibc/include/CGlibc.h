@@ -30,6 +30,7 @@ struct aviary_file {
     int is_regular;
     int is_directory;
     long long allocated;
+    unsigned long long device;
 };
 
 /// Looks at a file in a directory (AT_FDCWD: the working directory). Returns 0, or -1 and sets errno.

@@ -252,3 +252,27 @@ tests:
               description: >-
                 See the log of `aviary backup --follow`, and check its disk and its login. If you have retired the backup,
                 silence this alert: it ends a week after all members have restarted.
+
+  - name: a backup stops after its server's clock has been a day ahead
+    interval: 1m
+    input_series:
+      - {series: 'up{job="zookeeper", instance="zk1"}', values: '1x20'}
+      - {series: 'aviary_backup_timestamp_seconds{job="zookeeper", instance="zk1"}', values: '1 86460 120x18'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="AviaryBackupLagging"})', eval_time: 10m, exp_samples: [{value: 1}]}
+
+  - name: large replies go to ClickHouse on one member, and to a standard client on another that may have lost writes
+    interval: 1m
+    input_series:
+      - {series: 'max_client_response_size{job="zookeeper", instance="zk1"}', values: '9000000x5'}
+      - {series: 'max_client_response_size{job="zookeeper", instance="zk2"}', values: '900000x5'}
+      - {series: 'aviary_standard_response_max_bytes{job="zookeeper", instance="zk1"}', values: '100x5'}
+      - {series: 'aviary_standard_response_max_bytes{job="zookeeper", instance="zk2"}', values: '900000x5'}
+      - {series: 'aviary_possible_data_loss{job="zookeeper", instance="zk1"}', values: '0x5'}
+      - {series: 'aviary_possible_data_loss{job="zookeeper", instance="zk2"}', values: '1x5'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS)
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="ZooKeeperLargeAnswers", instance="zk2"}', value: 1}
+          - {labels: '{alertname="AviaryPossibleDataLoss", instance="zk2"}', value: 1}

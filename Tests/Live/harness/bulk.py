@@ -52,3 +52,19 @@ def peak_resident_bytes(server):
     if server.process.poll() is not None:
         raise AssertionError(f"the server ended with status {server.process.returncode}")
     return int(re.search(r"VmHWM:\s+(\d+) kB", pathlib.Path(f"/proc/{server.process.pid}/status").read_text())[1]) << 10
+
+
+def anonymous_bytes(server):
+    """The resident memory that no file backs; 0 once the server has ended."""
+    try:
+        status = pathlib.Path(f"/proc/{server.process.pid}/status").read_text()
+    except OSError:
+        return 0
+    found = re.search(r"RssAnon:\s+(\d+) kB", status)
+    return int(found[1]) << 10 if found else 0
+
+
+def leaked_watches(count):
+    """Requests that watch this many different missing nodes."""
+    request = operations.watch_missing([f"/jobs/worker-{STAMP}/task-{number:030}/result" for number in range(BATCH)])
+    return (stamped(request, number) for number in range(count // BATCH))

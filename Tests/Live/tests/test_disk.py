@@ -53,8 +53,9 @@ class FullDisk(unittest.TestCase):
         lines = dict(line.split('\t', 1) for line in self.server.words('mntr').splitlines())
         return lines[f'zk_{key}']
 
-    def serve(self):
-        self.server = harness.Server(('preAllocSize=64',), directory=self.folder)
+    def serve(self, *settings):
+        self.server = harness.Server(('preAllocSize=64', *settings), directory=self.folder)
+        self.server.log = self.folder.parent / 'server.log'
         self.addCleanup(self.server.stop)
         self.server.start()
 
@@ -86,6 +87,55 @@ class FullDisk(unittest.TestCase):
         self.assertFalse(replaced.exists())
         self.assertIn('the disk was full', self.server.log_text())
         self.assertNotIn('the log cannot be written', self.server.log_text())
+
+    def write(self, count):
+        writer = self.server.client(limit=60)
+        for _ in range(count):
+            self.assertEqual(0, writer.call(rawclient.SET_DATA, rawclient.set_record('/', bytes(10_000))).error)
+
+    def snapshots(self):
+        return sorted((self.server.data / 'version-2').glob('snapshot.*'))
+
+    def test_the_oldest_snapshots_give_way_to_writes(self):
+        self.serve('snapCount=100', 'autopurge.snapRetainCount=30')
+        self.write(3 * ROOM // 10_000)
+        self.assertGreater(len(self.snapshots()), 2)
+        self.assertIn('the oldest snapshots and logs were deleted early', self.server.log_text())
+
+    def test_a_server_starts_on_a_full_disk_with_a_torn_log(self):
+        self.serve('snapCount=100', 'autopurge.snapRetainCount=30')
+        self.write(800)
+        self.server.restart().client().create('/torn', b'x' * 20_000)
+        self.server.kill()
+        log = max((self.server.data / 'version-2').glob('log.*'), key=lambda file: int(file.suffix[1:], 16))
+        os.truncate(log, 10_000)
+        self.fill()
+        self.server.start()
+        self.write(200)
+        self.assertIn('the disk has no room for a copy', self.server.log_text())
+
+    def test_a_member_without_purging_deletes_nothing_and_starts_when_there_is_room(self):
+        self.serve('snapCount=100', 'autopurge.purgeInterval=0')
+        self.write(500)
+        self.server.terminate()
+        (self.server.data / 'myid').write_text('1')
+        with open(self.server.configuration, 'a') as file:
+            file.write('standaloneEnabled=false\ninitLimit=10\nsyncLimit=5\n')
+            file.write(f'server.1=127.0.0.1:{harness.free_port()}:{harness.free_port()}\n')
+        self.server.start().terminate()
+        before, filler = self.snapshots(), self.fill()
+        self.server.spawn()
+        harness.wait_until(lambda: 'No space left' in self.server.log_text(), 60, 'that it finds the disk full')
+        filler.unlink()
+        self.server.wait_until_up()
+        self.write(1)
+        self.assertLessEqual(set(before), set(self.snapshots()))
+
+    def test_a_preallocation_in_bytes_is_capped(self):
+        self.serve('preAllocSize=67108864')
+        self.write(1)
+        self.assertLess((self.server.data / 'version-2/log.1').stat().st_size, ROOM // 8)
+        self.assertIn('preAllocSize is in KiB', self.server.log_text())
 
     def test_writes_wait_and_reads_go_on_until_there_is_room(self):
         self.serve()

@@ -117,6 +117,15 @@ groups:
           description: >-
             While all other members serve, stop it, set its data aside, and start it empty: it copies the leader's.
 
+      - alert: AviaryPossibleDataLoss
+        expr: aviary_possible_data_loss == 1
+        labels: {severity: critical}
+        annotations:
+          finding: lost-writes
+          summary: "{{ $labels.instance }} has won an election that may have lost acknowledged writes."
+          description: >-
+            Keep the members' old disks and your backups. See "A report of possible data loss" in operate.md.
+
       # Disks
 
       - alert: ZooKeeperSlowDisk
@@ -137,8 +146,8 @@ groups:
           finding: stalled-writes
           summary: "{{ $labels.instance }} cannot write its log: writes wait, and a member soon leaves the quorum."
           description: >-
-            The disk is full, or fails; the server's log says which. Delete replaced.* and torn.* in version-2, and
-            directories that aviary data set-aside has renamed. The server goes on by itself.
+            The disk is full, or fails; the server's log says which. Enlarge it, or see "A full disk" in operate.md.
+            The server goes on by itself.
 
       - alert: AviaryDataDirNotWritable
         expr: aviary_data_dir_writable == 0
@@ -158,8 +167,7 @@ groups:
           finding: memory
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit."
           description: >-
-            A snapshot or a sync with the leader can double the use. Raise the limit to twice the use, on all
-            members, or delete nodes.
+            aviary doctor shows what holds the memory. Free that, or raise the limit to twice the use, on all members.
 
       - alert: AviaryTreeFilling
         expr: max by (job) (aviary_memory_tree_bytes / (aviary_memory_tree_limit_bytes > 0)) >= 0.8
@@ -195,9 +203,9 @@ groups:
       # Backups
 
       - alert: AviaryBackupLagging
-        # A restarted server reports 0, so the rule looks back for a week. It measures from the oldest of the last
+        # Restarted servers report 0, so the rule then looks back for a week. It measures from the oldest of the last
         # scrapes, because time() would add the scrape interval to the lag.
-        expr: min by (job) (timestamp(up{job=~"zookeeper.*"})) - max by (job) (max_over_time(aviary_backup_timestamp_seconds[7d]) > 0) > 60
+        expr: min by (job) (timestamp(up{job=~"zookeeper.*"})) - (max by (job) (aviary_backup_timestamp_seconds > 0) or max by (job) (max_over_time(aviary_backup_timestamp_seconds[7d]) > 0)) > 60
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -229,7 +237,8 @@ groups:
             Check clients for leaked sessions first. Behind a proxy all clients are one address: raise maxClientCnxns.
 
       - alert: ZooKeeperLargeAnswers
-        expr: max_client_response_size > 0.8 * 1048575
+        # ClickHouse and other clients of Keeper's extensions accept much larger replies.
+        expr: max_client_response_size > 0.8 * 1048575 unless on (job, instance) aviary_standard_response_max_bytes <= 0.8 * 1048575
         labels: {severity: warning}
         annotations:
           finding: large-answers

@@ -1,0 +1,29 @@
+/// What a server's memory is used for, in bytes.
+package struct MemoryUse: Hashable, Sendable {
+    /// The measured memory of the process; nil if it also belongs to an application.
+    var process: Int?
+    package var tree = 0
+    package var caches = 0
+    package var buffers = 0
+    package var connections = 0
+    package var watches = 0
+    var oldTreesByReader: [OldTree.Reader: Int] = [:]
+
+    package var oldTrees: Int { oldTreesByReader.values.reduce(0, +) }
+
+    /// What this member holds for its own clients and readers, apart from buffers.
+    var held: Int { caches + connections + watches + oldTrees }
+
+    /// The program itself, recent transactions, the queues to other members, and holes in the heap.
+    package var unexplained: Int { max(0, (process ?? 0) - tree - buffers - held) }
+}
+
+extension ServerCore {
+    package func memoryUse(processBytes: Int?, oldTrees: [OldTree]) -> MemoryUse {
+        MemoryUse(
+            process: processBytes, tree: tree.memoryBytes, caches: tree.cacheBytes,
+            buffers: bufferedBytes, connections: connections.fixedBytes,
+            watches: database.watches.memory.byteCount,
+            oldTreesByReader: OldTree.byteCounts(of: oldTrees, beside: tree))
+    }
+}
