@@ -144,8 +144,7 @@ package struct Server: Sendable {
         MemoryWarning.start(on: loop, driver)
         let interval = TimeAmount.seconds(Memory.intervalSeconds)
         loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
-            driver.enter { core, _, _ in core.releaseIdleQueues() }
-            disk.tidyMemory()
+            driver.tidyMemory()
             disk.lookAtHealth(of: driver)
             driver.reportHeldBack()
         }

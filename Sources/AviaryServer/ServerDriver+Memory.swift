@@ -24,6 +24,15 @@ extension ServerDriver {
         if isDue { measureMemory() }
     }
 
+    /// Frees what bursts have left. Near the limit, free pages go back to the system whatever that costs.
+    func tidyMemory() {
+        enter { core, _, _ in core.releaseIdleQueues() }
+        let limit = memoryGauge.withLock { $0.limitBytes }
+        disk.tidyMemory(
+            isUrgent: usedBytes(of: limit) ?? 0 > limit / 4 * 3 && memoryUse.unexplained > limit / 8
+        )
+    }
+
     var memoryUse: MemoryUse {
         let used = usedBytes(of: memoryGauge.withLock { $0.limitBytes })
         return state.withLock { $0.core.memoryUse(processBytes: used, oldTrees: oldTrees.all) }

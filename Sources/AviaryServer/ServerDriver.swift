@@ -146,11 +146,14 @@ final class ServerDriver: Sendable {
 
     /// Passes the bytes of a socket read to the core.
     ///
-    /// - Parameter outputLimit: see `ServerCore.takeOutbox`.
+    /// - Parameters:
+    ///   - outputLimit: see `ServerCore.takeOutbox`.
+    ///   - backlogBytes: a longer outbox counts as unsent until the caller's next `report`. Otherwise
+    ///     the other loops could build as much again before this one finds its socket full.
     /// - Returns: the outbox to send immediately, and the work spent on the input.
     func receive(
         _ input: inout ByteBuffer, on id: ConnectionID, takesTurn: Bool = true,
-        outputLimit: Int = .max
+        outputLimit: Int = .max, backlogBytes: Int = .max
     ) -> (
         outbox: Outbox, work: Int
     ) {
@@ -160,6 +163,11 @@ final class ServerDriver: Sendable {
             state.core.receive(
                 &input, on: id, takesTurn: takesTurn, at: now, into: &state.effects)
             let outbox = state.core.takeOutbox(of: id, limit: outputLimit, at: now)
+            if outbox.bytes.readableBytes > backlogBytes {
+                let report = BacklogReport(
+                    unsentBytes: outbox.bytes.readableBytes, hasProgressed: true)
+                state.core.report(report, of: id, at: now, into: &state.effects)
+            }
             file(&state, &wakeUps)
             return (outbox: outbox, work: state.core.turnWork)
         }

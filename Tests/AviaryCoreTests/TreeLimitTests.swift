@@ -68,7 +68,8 @@ struct TreeLimitTests {
         let harness = CoreHarness()
         let client = harness.client()
         func create(_ number: Int, using bytes: Int) -> Int32? {
-            harness.core.limitMemory(to: 1_000_000, usedBytes: bytes, into: &harness.effects)
+            let used = bytes + harness.core.connections.fixedBytes
+            harness.core.limitMemory(to: 1_000_000, usedBytes: used, into: &harness.effects)
             return client.create("/n\(number)", value)?.error
         }
         #expect((0..<30).allSatisfy { create($0, using: 500_000) == 0 })

@@ -153,7 +153,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
 
     private func takeTurn(with bytes: inout ByteBuffer) {
         guard let id else { return }
-        let (outbox, work) = driver.receive(&bytes, on: id)
+        let (outbox, work) = driver.receive(&bytes, on: id, backlogBytes: Self.certainBacklogBytes)
+        if outbox.bytes.readableBytes > Self.certainBacklogBytes { isBlocked = true }
         scheduler?.charge(work + encryptionWork(of: outbox), to: &account)
         take(outbox)
     }
@@ -280,7 +281,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// Sends an outbox that any thread may have filled. Call on the event loop.
     func send(_ outbox: Outbox) {
         take(outbox)
-        if isBlocked { reportBacklog() } else { flush() }
+        if isBlocked, output != .unflushed { reportBacklog() } else { flush() }
     }
 
     private func take(_ outbox: Outbox) {
@@ -306,6 +307,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     private static let negligibleBacklogBytes = 16 << 10
+    /// More than a socket takes at once.
+    private static let certainBacklogBytes = 4 << 20
     /// A larger reply goes through the channel, which is then unwritable for as long as it holds it.
     private static let maximumDirectBytes = 64 << 10
 
@@ -336,7 +339,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         if output == .unflushed {
             output = .flushed
             context.flush()
-            if !context.channel.isWritable { return reportBacklog() }
+            if isBlocked || !context.channel.isWritable { return reportBacklog() }
         }
         if state == .draining, next == .read {
             close(byClient: true)

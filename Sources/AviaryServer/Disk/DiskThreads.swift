@@ -78,10 +78,10 @@ final class DiskThreads: Sendable {
     private static let snapshotNiceness: Int32 = 5
 
     /// Returns unused memory to the system, on the snapshot thread, where a delay is harmless.
-    func tidyMemory() {
+    func tidyMemory(isUrgent: Bool) {
         snapshotThread.submit { state in
             guard case .active = state else { return }
-            self.memory.withLock { $0.tidy() }
+            if isUrgent { Memory.trim() } else { self.memory.withLock { $0.tidy() } }
         }
     }
 

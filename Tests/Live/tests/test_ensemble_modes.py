@@ -158,7 +158,7 @@ class Modes(unittest.TestCase):
                 session = client.session
                 client.abandon()
                 # With the zxid, as a member that is behind may know the session and not the node yet.
-                again, _ = self.attach(ensemble.members[n % 4], session, zxid)
+                again = self.attach(ensemble.members[n % 4], session, zxid)
                 self.assertEqual(session, again.session)
                 self.assertEqual(1, read(again, path)[0])
                 again.close_session()
