@@ -105,7 +105,7 @@ let package = Package(
             description: "AviaryClient can encrypt its connections. Takes minutes to build."),
         .trait(
             name: "ServiceLifecycle",
-            description: "AviaryClient's ZooKeeper is a Service of swift-service-lifecycle."),
+            description: "ZooKeeper and ZooKeeperService are Services of swift-service-lifecycle."),
         .trait(name: "Metrics", description: "AviaryClient measures with swift-metrics."),
         .trait(
             name: "Tracing",
@@ -198,7 +198,7 @@ let package = Package(
                 deque, logging, lifecycle, metrics, tracing,
             ], swiftSettings: strict),
         .target(
-            name: "AviaryRecipes", dependencies: ["AviaryClient", deque, logging],
+            name: "AviaryRecipes", dependencies: ["AviaryClient", deque, logging, lifecycle],
             swiftSettings: strict),
         .target(
             name: "AviaryCommandLine",

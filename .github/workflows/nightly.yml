@@ -62,3 +62,13 @@ jobs:
             .build-sanitize/reports-*
           include-hidden-files: true
           if-no-files-found: ignore
+  macos:
+    name: the libraries on macOS
+    runs-on: macos-26
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      # AviaryRecipes depends on AviaryClient.
+      - run: swift build --disable-default-traits --target AviaryRecipes

@@ -38,6 +38,10 @@ struct Helix: AsyncParsableCommand {
     @Option(help: .private)
     var parent: pid_t?
 
+    /// The demo's own server has no elections, so a short session can show a failover sooner.
+    @Flag(name: .customLong("demo"), help: .private)
+    var isDemo = false
+
     func validate() throws {
         if !create.isEmpty, client.server == nil || participant != nil || controller != nil {
             throw ValidationError(
@@ -121,7 +125,8 @@ struct Helix: AsyncParsableCommand {
     ) async throws {
         try await first(
             {
-                try await withCluster(servers.with(sessionTimeout: .seconds(2))) { cluster, zk in
+                try await withCluster(isDemo ? servers.with(sessionTimeout: .seconds(2)) : servers)
+                { cluster, zk in
                     if parent == nil { try await explainWait(in: cluster, zk) }
                     try await body(cluster)
                 }
@@ -142,6 +147,7 @@ struct Helix: AsyncParsableCommand {
         }
         let common =
             ["--server", servers.connectString, "--cluster", cluster, "--parent", "\(getpid())"]
+            + (client.server == nil ? ["--demo"] : [])
             + client.securityArguments
         for name in ["controller_1", "controller_2"] {
             try startProcess(common + ["--controller", name])

@@ -27,7 +27,7 @@ public struct Servers: Sendable {
         _ body: @escaping @Sendable (ZooKeeper) async throws -> Result
     ) async throws -> Result {
         try await ZooKeeper.withSession(connectString, configuration: configuration) { zk in
-            try await zk.closingOnCancellation { try await body(zk) }
+            try await zk.withShutdownOnCancellation { try await body(zk) }
         }
     }
 
@@ -40,20 +40,7 @@ public struct Servers: Sendable {
             connectString, repeatable: true, configuration: configuration
         ) { zk in
             try await zk.waitUntilConnected()
-            return try await zk.closingOnCancellation { try await body(zk) }
-        }
-    }
-}
-
-extension ZooKeeper {
-    /// Closes the session if the task is cancelled. Otherwise recipes would wait for a server to release their nodes.
-    public func closingOnCancellation<Result>(
-        _ body: () async throws -> Result
-    ) async throws -> Result {
-        try await withTaskCancellationHandler {
-            try await body()
-        } onCancel: {
-            Task { await self.close() }
+            return try await zk.withShutdownOnCancellation { try await body(zk) }
         }
     }
 }

@@ -11,7 +11,8 @@ public struct ClientConfiguration: Sendable {
     /// client keeps reconnecting, and its session survives an outage of the whole ensemble, however
     /// long.
     public var expiresSessionLocally = true
-    /// The default timeout for requests; nil means no limit.
+    /// The default timeout for requests; nil means no limit. The time for which the client paces a
+    /// request does not count, as long as the server answers promptly.
     public var requestTimeout: Duration?
     /// How long requests and ``ZooKeeper/waitUntilConnected(timeout:)`` wait for the first
     /// connection. After that, they fail with ``ClientError/Code/timedOut`` and report why each

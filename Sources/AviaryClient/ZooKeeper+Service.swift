@@ -1,6 +1,6 @@
 #if ServiceLifecycle
     public import ServiceLifecycle
 
-    /// In a `ServiceGroup`, a graceful shutdown closes the session.
+    /// In a `ServiceGroup`, a graceful shutdown closes the session once its holders have stopped.
     extension ZooKeeper: Service {}
 #endif

@@ -64,8 +64,8 @@ public final class ZooKeeper: Sendable {
 
     /// Connects, and keeps the session connected until it ends.
     ///
-    /// Returns when the session is closed. Cancelling the task closes it, as does a graceful
-    /// shutdown if the `ServiceLifecycle` trait is enabled.
+    /// Returns when the session is closed. Cancelling the task begins a ``shutdown()``, as does a
+    /// graceful shutdown if the `ServiceLifecycle` trait is enabled.
     ///
     /// - Throws: `.sessionExpired` or `.authenticationFailed`, if the session ended for that
     ///   reason.
@@ -87,17 +87,17 @@ public final class ZooKeeper: Sendable {
                     _ = isolation
                     await driver.untilEnded()
                 } onGracefulShutdown: { [driver] in
-                    driver.close()
+                    driver.beginShutdown()
                 }
             #else
                 await driver.untilEnded()
             #endif
         } onCancel: {
-            driver.close()
+            driver.beginShutdown()
         }
     }
 
-    /// Runs `body` with a new session, and closes the session when `body` returns or throws.
+    /// Runs `body` with a new session, and calls ``shutdown()`` when `body` returns or throws.
     ///
     /// `body` need not wait for the connection: requests are queued until the client is connected.
     ///
@@ -117,10 +117,10 @@ public final class ZooKeeper: Sendable {
             } onCancel: {
                 zk.driver.closeWhenLost()
             }
-            await zk.close()
+            await zk.shutdown()
             return result
         } catch {
-            await zk.close()
+            await zk.shutdown()
             throw error
         }
     }
@@ -128,6 +128,8 @@ public final class ZooKeeper: Sendable {
     /// Closes the session, which deletes its ephemeral nodes. If connected, earlier requests are
     /// still answered; otherwise the ensemble keeps the session until it times out. Returns once
     /// the session is closed, within a few seconds, even in a cancelled task.
+    ///
+    /// It does not wait for the bodies of locks and leaders; ``shutdown()`` does.
     public func close() async {
         driver.close()
         await driver.untilEnded()

@@ -17,7 +17,7 @@ package struct QuorumSettings: Hashable, Sendable {
     /// Ticks that a synchronized peer may be silent, or a proposal may go unacknowledged.
     package var syncLimit: Int64 = 5
     /// How long a leader and its quorum may be out of touch. The other timeouts derive from it.
-    package var leaderTimeout: Int64 = 1500
+    package var leaderTimeout = SessionTimers.leaderTimeoutMilliseconds
     package var bootstrap = BootstrapPolicy()
     /// Safeguards that a simulation turns off, to show that its checkers notice.
     package var disabled: Set<Safeguard> = []

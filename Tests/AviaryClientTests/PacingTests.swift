@@ -77,9 +77,26 @@ struct PacingTests {
     }
 
     @Test
-    mutating func `the window doubles while replies are prompt, and shrinks when they are late`() {
-        submit(Self.read, times: 100)
-        #expect(rounds(10, 10, 10, 3000, 3000) == [1, 2, 4, 8, 1])
+    mutating func `the window grows while replies are prompt, and shrinks when they are late`() {
+        submit(Self.read, times: 1000)
+        #expect(rounds(10, 10, 3000, 3000) == [1, 15, 225, 1])
+    }
+
+    @Test mutating func `a held request times out only once the server stops answering`() {
+        submit(Self.read, times: 1000, timeout: .milliseconds(100))
+        #expect(rounds(70, 70) == [1, 15])
+        #expect(bench.pass(.milliseconds(99)).isEmpty)
+        #expect(bench.pass(.milliseconds(1)).count == 984)
+    }
+
+    @Test func `every session timeout leaves a holder time to move within its lease`() {
+        for milliseconds in stride(from: Int64(400), through: 120_000, by: 100) {
+            let timers = SessionTimers(timeout: .milliseconds(milliseconds))
+            #expect(
+                timers.lease - timers.confirmationInterval - timers.patience
+                    >= .microseconds(milliseconds * 150))
+            #expect(milliseconds < 9000 || timers.patience >= .milliseconds(2250))
+        }
     }
 
     @Test mutating func `a confirmation overtakes queued requests, which keep their order`() {
@@ -139,11 +156,11 @@ struct PacingTests {
 
     @Test(arguments: [0, 500_000])
     mutating func `a server is left early if the upload has arrived or is stuck`(left: Int) {
-        #expect(patience { _ in left } == 1125)
+        #expect(patience { _ in left } == 2250)
     }
 
     @Test mutating func `an upload whose progress is hidden gets more time at the next server`() {
-        #expect(patience { _ in 0 } == 1125)
+        #expect(patience { _ in 0 } == 2250)
         _ = bench.meetServer()
         _ = bench.answerHandshake()
         #expect(patience { _ in 0 } == 6000)

@@ -11,6 +11,9 @@ final class Cable: ChannelOutboundHandler, @unchecked Sendable {
     /// Called for each request. Returns true to lose all further replies.
     var losesReply: (OpCode) -> Bool = { _ in false }
     var losesEvents = false
+    /// Added to everything that the client receives.
+    var delay = TimeAmount.zero
+    private var underWay: [SimulatedEnsemble.Connection.Event] = []
     private var isMuted = false
     private let loop: SimulatedLoop
     private let embedded = EmbeddedEventLoop()
@@ -30,7 +33,11 @@ final class Cable: ChannelOutboundHandler, @unchecked Sendable {
     func open(within limit: TimeAmount) -> EventLoopFuture<any Channel> {
         let promise = loop.makePromise(of: (any Channel).self)
         opening = promise
-        connection.handler = { event in self.loop.add { self.handle(event) } }
+        connection.handler = { [self] event in
+            if delay == .zero { return loop.add { self.handle(event) } }
+            underWay.append(event)
+            _ = loop.scheduleTask(in: delay) { self.handle(self.underWay.removeFirst()) }
+        }
         _ = loop.scheduleTask(in: limit) { if self.opening != nil { self.handle(.closed) } }
         return promise.futureResult
     }

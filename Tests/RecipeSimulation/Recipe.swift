@@ -22,7 +22,9 @@ struct Recipe: Sendable {
     var memberCount: Int?
     let body: @Sendable (Trial) async throws -> Void
 
-    static let all = locks + timing + ownership + followers + coordination + stores + manual
+    static let all =
+        locks + timing + ownership + followers + coordination + stores + manual + shutdowns
+        + distances
     /// Scripted tests whose verdict depends on time. Each opens its own sessions, and injects its own faults.
     static let scenarios = expiry + waits + [LockContention.scenario]
 

@@ -2,6 +2,7 @@ import AviaryClient
 import AviaryCore
 import AviaryRecipes
 import AviarySimulation
+import NIOCore
 
 /// One run of a recipe: members work below one node, while the ensemble and the network fail.
 ///
@@ -28,6 +29,8 @@ final class Trial: @unchecked Sendable {
     var deceived: Set<Int> = []
     /// Members whose attempts to connect are refused.
     var cutOffMembers: Set<Int> = []
+    /// The round trip that is added to each member's link.
+    var delays: [Int: Duration] = [:]
     var faultsLeft = 0
     var repliesToLose = 0
 
@@ -188,8 +191,13 @@ final class Trial: @unchecked Sendable {
         configuration.eventLoopGroup = loop
         let isShort = isMember && (losesSessions || recipe.faults == .scripted)
         configuration.sessionTimeout = isShort ? .milliseconds(2000 + below(8000)) : .seconds(120)
+        if isMember, faultsLeft > 0, bug == nil, below(2) == 0 {
+            delays[number] = min(.milliseconds(below(250)), configuration.sessionTimeout / 40)
+        }
         if isMember, recipe.hasTightLimits {
-            if below(2) == 0 { configuration.requestTimeout = .milliseconds(200) }
+            if below(2) == 0 {
+                configuration.requestTimeout = .milliseconds(200) + delays[number, default: .zero]
+            }
             if below(3) == 0 { configuration.maximumOutstanding = 3 }
             if below(3) == 0 { configuration.watchBuffer = 4 }
         }
@@ -202,8 +210,16 @@ final class Trial: @unchecked Sendable {
         return configuration
     }
 
+    /// With the client's default session timeout.
+    func defaultConfiguration(of number: Int) -> ClientConfiguration {
+        var configuration = configuration(of: number)
+        configuration.sessionTimeout = ClientConfiguration().sessionTimeout
+        return configuration
+    }
+
     private func connect(_ number: Int, to server: Int, _ loop: SimulatedLoop) -> Cable {
         let cable = Cable(ensemble.connect(client: number, to: server), loop)
+        cable.delay = TimeAmount(delays[number, default: .zero])
         cable.losesEvents = bug == .losesEvents
         cable.losesReply = { [weak self] code in self?.losesReply(to: code, of: number) ?? false }
         cables[number] = cable

@@ -3,7 +3,10 @@ import PackageDescription
 
 // Uses the client as an application would, with each of its traits opposite to the default. The aliases let
 // these modules share a build folder, and so all dependencies, with the default build.
-let modules = ["AviaryClient", "AviaryWire", "AviaryDigests", "AviaryKerberos", "AviarySockets"]
+let modules = [
+    "AviaryClient", "AviaryRecipes", "AviaryWire", "AviaryDigests", "AviaryKerberos",
+    "AviarySockets",
+]
 let aliases = Dictionary(uniqueKeysWithValues: modules.map { ($0, $0 + "WithTraits") })
 // Aliases apply only if the package is called by its identity, which is the name of its folder.
 let aviary = String(Context.packageDirectory.split(separator: "/").dropLast(2).last ?? "aviary")
@@ -24,6 +27,7 @@ let package = Package(
             name: "TraitTests",
             dependencies: [
                 .product(name: "AviaryClient", package: aviary, moduleAliases: aliases),
+                .product(name: "AviaryRecipes", package: aviary, moduleAliases: aliases),
                 .product(name: "MetricsTestKit", package: "swift-metrics"),
                 .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
             ], path: "TraitTests",

@@ -128,7 +128,7 @@ actor Agent {
         try await servers.with(sessionTimeout: settings.sessionTimeout).withSession {
             [settings] zk in
             try await SessionGuard(zk, grace: settings.grace).run {
-                try await zk.closingOnCancellation { try await self.run(with: zk) }
+                try await zk.withShutdownOnCancellation { try await self.run(with: zk) }
             }
         }
     }

@@ -5,9 +5,6 @@ import Shared
 /// The command line of a program whose processes work together, and how they run: without `--server`
 /// several members in this process, beside a server of their own; with it one that joins the others.
 public struct Daemon: ParsableArguments, Sendable {
-    /// Short, so that the others soon notice a killed member.
-    public static let sessionTimeout = Duration.seconds(3)
-
     @OptionGroup var client: ClientOptions
 
     public var server: String? { client.server }
@@ -31,7 +28,6 @@ public struct Daemon: ParsableArguments, Sendable {
     ) async throws {
         try await untilInterrupted {
             try await client.withServers { servers in
-                let servers = servers.with(sessionTimeout: Self.sessionTimeout)
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     for number in 1...(server == nil ? count : 1) {
                         group.addTask {

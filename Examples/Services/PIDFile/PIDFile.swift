@@ -1,7 +1,6 @@
 import ArgumentParser
 import AviaryClient
 import AviaryRecipes
-import Daemons
 import Glibc
 import Shared
 
@@ -31,7 +30,7 @@ struct PIDFile: AsyncParsableCommand {
 private func start(
     _ name: String, _ servers: Servers, _ daemon: @escaping @Sendable () async throws -> Void
 ) async throws -> Bool {
-    try await servers.with(sessionTimeout: Daemon.sessionTimeout).withSession { zk in
+    try await servers.withSession { zk in
         // Holds the host's name and the process's number, as a pid file does.
         let file = Lock(zk, at: "/run" / "\(name).pid")
         do {

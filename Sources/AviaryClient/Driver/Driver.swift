@@ -40,6 +40,7 @@ final class Driver: Sendable {
 
     let state: Mutex<State>
     let isClosing = Atomic(false)
+    let users = SessionUsers()
     let loop: any EventLoop
     let chroot: Path?
     let logger: Logger
@@ -160,7 +161,7 @@ final class Driver: Sendable {
     }
 
     /// Mutates the session and schedules a `pump`, unless one is already scheduled.
-    private func enter<Value: Sendable>(_ body: (inout Session) -> Value) -> Value {
+    func enter<Value: Sendable>(_ body: (inout Session) -> Value) -> Value {
         let (value, isFirst) = state.withLock { state in
             let value = body(&state.session)
             let isFirst = !state.isPumpDue

@@ -7,7 +7,7 @@ import Synchronization
 ///
 /// The session state does not prove that the node still exists: a server that has lost its leader
 /// keeps answering pings and reads while the rest of the ensemble expires the session.
-/// ``confirm()`` checks through the leader.
+/// ``confirm(after:)`` checks through the leader.
 public final class HeldNode: Sendable {
     public let node: CreatedNode
     private let number: UInt64
@@ -26,7 +26,7 @@ public final class HeldNode: Sendable {
     /// Checks through the leader that the node still exists.
     ///
     /// One check covers all nodes that the session holds, and concurrent callers share its result.
-    /// If the server does not respond for an eighth of the session timeout meanwhile, the client
+    /// If the server does not respond in time, 2.25 s with the default session timeout, the client
     /// switches to another server, if there is one. The check overtakes requests that the client
     /// has not sent yet.
     ///
@@ -59,6 +59,22 @@ extension ZooKeeper {
 
     /// Whether the session has a ``HeldNode``.
     package var isHolding: Bool { driver.state.withLock { $0.session.isHolding } }
+
+    /// See `SessionTimers`.
+    package var holderTimers:
+        (lease: Duration, confirmationInterval: Duration, maximumGrantAge: Duration)
+    {
+        let timers = driver.state.withLock { $0.session.timers }
+        return (
+            Duration(timers.lease), Duration(timers.confirmationInterval),
+            Duration(timers.maximumGrantAge)
+        )
+    }
+
+    /// The time since a reply last arrived without queueing on the link.
+    package var timeSincePromptReply: Duration {
+        Duration(NIODeadline.now() - driver.state.withLock { $0.session.window.lastPromptReply })
+    }
 
     /// How many more requests the session accepts, and how many reply bytes its link has recently
     /// delivered without a queue building up.
@@ -127,7 +143,7 @@ final class Confirmations: Sendable {
     /// request once it is being sent, so it should start with a fresh confirmation.
     func prepare(for operation: Operation) {
         guard operation.byteCount >= SendWindow.initial.requestBytes else { return }
-        let recent = Duration(driver.state.withLock { $0.session.confirmationDelay }) / 8
+        let recent = Duration(driver.state.withLock { $0.session.timers.queueingDelay }) / 8
         state.withLock { state in
             guard let number = state.held.keys.max() else { return }
             _ = probe(about: number, after: .now - recent, in: &state)

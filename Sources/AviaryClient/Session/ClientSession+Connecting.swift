@@ -95,6 +95,7 @@ extension ClientSession {
         let response = try ConnectResponse(from: &reader)
         guard response.timeoutMilliseconds > 0, response.session != .none else {
             // Only an existing session can have expired. For a new session, try another server.
+            isEndConfirmed = isKnownToQuorum
             if isKnownToQuorum { end(.sessionExpired) } else { lose(.closed, at: now) }
             return
         }
@@ -104,6 +105,7 @@ extension ClientSession {
         // A new leader goes back to the timeout that the session was created with.
         let granted = TimeAmount.milliseconds(Int64(response.timeoutMilliseconds))
         smallestGrant = wasSameSession ? min(granted, smallestGrant ?? granted) : granted
+        timers = SessionTimers(timeout: negotiatedTimeout)
         isReadOnly = response.readOnly ?? false
         if !isReadOnly { isKnownToQuorum = true }
         for packet in credentials { sendCredential(packet, at: now) }

@@ -1,3 +1,4 @@
+import AviaryWire
 import DequeModule
 package import NIOCore
 
@@ -19,13 +20,12 @@ struct UploadProgress: Sendable {
 
 /// Keeps a session's own traffic from delaying the confirmation of its locks.
 extension ClientSession {
-    /// How long a confirmation should wait at most, whether for the server or for earlier requests.
-    var confirmationDelay: TimeAmount { .nanoseconds(negotiatedTimeout.nanoseconds / 8) }
-
     /// The queueing delay that the window allows. Requests must not time out because of it.
-    var windowInterval: TimeAmount {
-        guard let timeout = settings.configuration.requestTimeout else { return confirmationDelay }
-        return min(confirmationDelay, .nanoseconds(TimeAmount(timeout).nanoseconds / 4))
+    var windowAllowance: TimeAmount {
+        guard let timeout = settings.configuration.requestTimeout else {
+            return timers.queueingDelay
+        }
+        return min(timers.queueingDelay, .nanoseconds(TimeAmount(timeout).nanoseconds / 4))
     }
 
     /// A confirmation waits for room too. It proves the session alive as of its send time, so
@@ -60,7 +60,9 @@ extension ClientSession {
         ping(at: now)
     }
 
-    private var uploadSampleInterval: TimeAmount { .nanoseconds(confirmationDelay.nanoseconds / 4) }
+    private var uploadSampleInterval: TimeAmount {
+        .nanoseconds(timers.queueingDelay.nanoseconds / 4)
+    }
 
     /// Whether the oldest unanswered request is large enough to take noticeable time to send.
     var isUploading: Bool { sent.first?.byteCount ?? 0 >= 4096 }

@@ -72,9 +72,12 @@ extension ClientSession {
         requestLimit.answered(byteCount: request.byteCount)
         let hasAdvanced = header.zxid > lastZxid
         if hasAdvanced { lastZxid = header.zxid }
+        if request.isFirstInFlight, request.byteCount + body.count < SendWindow.smallExchangeBytes {
+            window.roundTrip = min(now - request.writtenAt, timers.queueingDelay)
+        }
         window.answered(
             request.load, replyBytes: body.count, isLimiting: hasQueuedRequests,
-            sentAt: request.writtenAt, at: now, interval: windowInterval)
+            sentAt: request.writtenAt, at: now, allowance: windowAllowance)
         upload = UploadProgress()
         switch request.purpose {
         case .request: answer(request, header, body, sentAt, at: now)
@@ -92,7 +95,9 @@ extension ClientSession {
             answer(request, header, body, sentAt, at: now)
         case .rearming(let persistent): rearmed(persistent)
         case .restoring(let path): if hasAdvanced { rearmed(watches.recursive(at: path)) }
-        case .closing: end(.closed)
+        case .closing:
+            isEndConfirmed = header.error == 0
+            end(.closed)
         case .sasl where kerberos != nil: try receiveKerberos(header, &reader, at: now)
         case .sasl: try receiveSASL(header, &reader, at: now)
         }

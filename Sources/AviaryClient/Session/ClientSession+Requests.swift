@@ -11,6 +11,11 @@ struct QueuedRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var deadline: NIODeadline?
     var queuedAt: NIODeadline
     var pacing: Pacing
+
+    /// The time in which the window held the request back from a responsive server does not count.
+    func deadline(in window: SendWindow) -> NIODeadline? {
+        deadline.map { $0 + (max(queuedAt, window.lastPromptReply) - queuedAt) }
+    }
 }
 
 /// A request that awaits its reply. Replies arrive in request order.
@@ -50,6 +55,8 @@ struct SentRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var position: UInt64
     var writtenAt: NIODeadline
     var load = SendWindow.Load()
+    /// Whether it has no earlier request to wait for.
+    var isFirstInFlight = false
     var xid: Int32
     var opCode: OpCode
     var byteCount: Int
@@ -135,7 +142,7 @@ extension ClientSession {
     private func refusal(of operation: Operation, _ pacing: Pacing) -> (ClientError.Code, String?)?
     {
         if case .ended(let reason) = phase { return (reason, endingDetail) }
-        if closeDeadline != nil { return (.closed, nil) }
+        if closeDeadline != nil || isDraining && phase != .connected { return (.closed, nil) }
         if pacing == .urgent { return nil }
         guard outstanding < settings.configuration.maximumOutstanding,
             queuedBytes + outbox.readableBytes <= settings.configuration.maximumQueuedBytes
@@ -238,16 +245,18 @@ extension ClientSession {
         case .expecting(let replyBytes): load.replyBytes = replyBytes
         case .urgent: load = SendWindow.Load()
         }
-        window.sent(load, at: now, interval: windowInterval)
+        window.sent(load, at: now, allowance: windowAllowance)
         lastPosition += 1
         let isUrgent = request.pacing == .urgent
         sent.append(
             Sent(
                 sequence: isUrgent ? sent.last?.sequence ?? 0 : request.sequence,
-                position: lastPosition, writtenAt: now, load: load, xid: xid,
+                position: lastPosition, writtenAt: now, load: load, isFirstInFlight: sent.isEmpty,
+                xid: xid,
                 opCode: request.operation.opCode, byteCount: byteCount,
                 purpose: isUrgent ? .urgent : Sent.Purpose(request.operation),
-                ticket: request.ticket, watch: request.watch, deadline: request.deadline))
+                ticket: request.ticket, watch: request.watch, deadline: request.deadline(in: window)
+            ))
         if let watch = request.watch, watch.registration.kind == .data {
             restoreRecursiveWatch(at: watch.path, at: now)
         }

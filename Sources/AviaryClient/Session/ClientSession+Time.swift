@@ -1,34 +1,29 @@
+import AviaryWire
 import DequeModule
 package import NIOCore
 
 extension ClientSession {
-    /// The read timeout, after which the connection is abandoned.
-    var readLimit: TimeAmount { .nanoseconds(negotiatedTimeout.nanoseconds / 3 * 2) }
-    var pingInterval: TimeAmount { .nanoseconds(negotiatedTimeout.nanoseconds / 3) }
-
-    /// When to abandon a server that does not respond. A lock is reconfirmed every sixth of the
-    /// session timeout and is considered lost after half the timeout. While a confirmation is
-    /// outstanding, the client must therefore switch servers well before `readLimit`.
+    /// When to abandon a server that does not respond. While the confirmation of a lock is outstanding,
+    /// that is well before the read limit.
     private var silenceDeadline: NIODeadline {
         guard let urgentSince, let oldest = sent.first, hosts.targetCount > 1,
             !(wasUploadAbandoned && isUploading)
-        else { return lastHeard + readLimit }
+        else { return lastHeard + timers.readLimit }
         let waitingSince = max(lastHeard, urgentSince, oldest.writtenAt, upload.advancedAt)
-        return min(lastHeard + readLimit, waitingSince + confirmationDelay)
+        return min(lastHeard + timers.readLimit, waitingSince + timers.patience)
     }
 
     /// The timeout of a connection attempt, including the handshake.
     var attemptLimit: TimeAmount { hosts.attemptLimit(negotiatedTimeout) }
 
-    /// When the client declares its session expired; nil while connected. The extra third of the
-    /// timeout allows for the ensemble rounding its own deadline up to a whole tick.
+    /// When the client declares its session expired; nil while connected.
     ///
     /// Source: ClientCnxn.expirationTimeout, ZooKeeper 3.9.5. Deviation: this client counts from
     /// the loss of the connection. Java's counts from the last packet it received, although the
     /// server may have heard from the client since then.
     private var expiry: NIODeadline? {
         guard settings.configuration.expiresSessionLocally else { return nil }
-        return cutOffSince.map { $0 + .nanoseconds(negotiatedTimeout.nanoseconds / 3 * 4) }
+        return cutOffSince.map { $0 + timers.expiry }
     }
 
     /// The timeout for the first connection; nil if unlimited or after the first connection.
@@ -58,7 +53,7 @@ extension ClientSession {
             .authenticating(let until):
             consider(until)
         case .connected:
-            consider(lastSent + pingInterval)
+            consider(lastSent + timers.pingInterval)
             consider(silenceDeadline)
             consider(uploadDeadline)
             consider(closeDeadline)
@@ -92,7 +87,7 @@ extension ClientSession {
         } else if now >= silenceDeadline {
             lose(.silent, at: now)
         } else {
-            if now >= lastSent + pingInterval { ping(at: now) }
+            if now >= lastSent + timers.pingInterval { ping(at: now) }
             upload.measuredAt = now
             probeIfDue(at: now)
         }
@@ -113,9 +108,11 @@ extension ClientSession {
         for request in sentCredentials where request.ticket != nil && isOverdue(request.deadline) {
             withdraw(request.sequence, .timedOut)
         }
-        for request in queuedUrgent where isOverdue(request.deadline) { fail(request, .timedOut) }
-        queuedUrgent.removeAll { isOverdue($0.deadline) }
-        for request in queued where isOverdue(request.deadline) {
+        for request in queuedUrgent where isOverdue(request.deadline(in: window)) {
+            fail(request, .timedOut)
+        }
+        queuedUrgent.removeAll { [window] in isOverdue($0.deadline(in: window)) }
+        for request in queued where isOverdue(request.deadline(in: window)) {
             withdraw(request.sequence, .timedOut)
         }
         self.requestDeadline = earliest

@@ -44,6 +44,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var smallestGrant: TimeAmount?
     private let requestedTimeout: TimeAmount
     package var negotiatedTimeout: TimeAmount { smallestGrant ?? requestedTimeout }
+    var timers: SessionTimers
     package internal(set) var lastZxid = Zxid.zero
     /// The highest zxid seen in a watch event. The next server must have reached this zxid. Watches
     /// are nevertheless re-registered from ``lastZxid``, because the connection may have been lost
@@ -65,6 +66,10 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var cutOffSince: NIODeadline?
     /// The deadline for closing the session; nil until closing starts.
     var closeDeadline: NIODeadline?
+    /// Whether requests fail instead of waiting for a connection, because the session is shutting down.
+    private(set) var isDraining = false
+    /// Whether a server has confirmed that the session is over.
+    var isEndConfirmed = false
     /// A lower bound on the deadlines of all requests.
     var requestDeadline: NIODeadline?
     /// When the oldest unanswered request that confirms a lock was submitted.
@@ -114,6 +119,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
             settings.servers.hosts, configuration.backoff,
             shuffled: configuration.shufflesServers, using: &random)
         requestedTimeout = TimeAmount(configuration.sessionTimeout)
+        timers = SessionTimers(timeout: requestedTimeout)
         requestLimit = configuration.requestLimit
         lastHeard = now
         lastSent = now
@@ -156,6 +162,17 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
             send(.closeSession, purpose: .closing, at: now)
         case .idle, .waiting, .connecting, .handshaking, .authenticating: end(.closed)
         }
+    }
+
+    /// Keeps the session alive for its last users, but lets none of them wait for a connection.
+    mutating func drain() {
+        isDraining = true
+        if phase != .connected { failQueued(.closed) }
+    }
+
+    /// Drops the connection without closing the session, whose nodes then stay until it expires.
+    mutating func abandon() {
+        if ending == nil { end(.closed) }
     }
 
     /// Explains why there is no connection: a usage error, or each server's last failure.

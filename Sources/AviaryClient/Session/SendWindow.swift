@@ -4,8 +4,8 @@ import NIOCore
 ///
 /// Replies come in request order, so the confirmation of a lock waits for everything that was sent
 /// before it. Requests beyond the window stay in the client's queue, where a confirmation can
-/// overtake them. The window starts small and grows by each prompt reply, so it doubles with every
-/// round trip until the link is the limit. See decision 0033.
+/// overtake them. The window starts small and grows by each prompt reply, until the link is the limit.
+/// Only a reply's delay beyond the link's round trip counts against it. See decision 0033.
 struct SendWindow: Sendable {
     /// The traffic of one request or of several. A link can be fast in one direction only, so each
     /// field has its own limit.
@@ -26,6 +26,17 @@ struct SendWindow: Sendable {
     /// The window of an idle connection.
     static let initial = Load(requestBytes: 64 << 10, replyBytes: 64 << 10, unsizedReplies: 1)
 
+    /// A request and its reply of less than this take no noticeable time to transfer.
+    static let smallExchangeBytes = 4096
+    /// A prompt reply of unknown size admits as many more as would make this many bytes, up to a limit,
+    /// since the next may be larger.
+    private static let unsizedGrowth = (bytes: 16 << 10, limit: 14)
+    /// A reply that has hardly queued widens a full window by this many times its size.
+    private static let idleLinkGrowth = 3
+
+    /// The time of the last small exchange on an idle connection, or of any faster one since.
+    var roundTrip = TimeAmount.zero
+    private(set) var lastPromptReply = NIODeadline.distantPast
     private var inFlight = Load()
     /// The load that was answered promptly in the current interval, and in the one before it.
     private var delivered = (current: Load(), previous: Load())
@@ -51,9 +62,9 @@ struct SendWindow: Sendable {
         field(Self.initial) + max(field(delivered.current), field(delivered.previous))
     }
 
-    /// - Parameter interval: the queueing delay that the window aims to stay below.
-    mutating func sent(_ load: Load, at now: NIODeadline, interval: TimeAmount) {
-        advance(to: now, interval: interval)
+    /// - Parameter allowance: the queueing delay that the window aims to stay below.
+    mutating func sent(_ load: Load, at now: NIODeadline, allowance: TimeAmount) {
+        advance(to: now, interval: roundTrip + allowance)
         inFlight.add(load)
     }
 
@@ -63,15 +74,22 @@ struct SendWindow: Sendable {
     ///     replies grow, because earlier small replies say nothing about the next ones.
     mutating func answered(
         _ load: Load, replyBytes: Int, isLimiting: Bool, sentAt: NIODeadline, at now: NIODeadline,
-        interval: TimeAmount
+        allowance: TimeAmount
     ) {
-        advance(to: now, interval: interval)
+        advance(to: now, interval: roundTrip + allowance)
         inFlight.add(load, times: -1)
-        guard now - sentAt <= interval else { return }
+        roundTrip = min(roundTrip, now - sentAt)
+        let delay = now - sentAt - roundTrip
+        guard delay <= allowance else { return }
+        lastPromptReply = now
+        let bytesGrowth =
+            isLimiting && delay < roundTrip && delay * 8 < allowance ? Self.idleLinkGrowth : 1
+        let countGrowth = min(
+            1 + Self.unsizedGrowth.bytes / max(1, replyBytes), Self.unsizedGrowth.limit)
         delivered.current.add(
             Load(
-                requestBytes: load.requestBytes, replyBytes: replyBytes,
-                unsizedReplies: isLimiting ? load.unsizedReplies : 0))
+                requestBytes: load.requestBytes * bytesGrowth, replyBytes: replyBytes * bytesGrowth,
+                unsizedReplies: isLimiting ? load.unsizedReplies * countGrowth : 0))
     }
 
     private mutating func advance(to now: NIODeadline, interval: TimeAmount) {

@@ -5,7 +5,7 @@ public enum SessionState: Hashable, Sendable {
     /// The client is connected to a server.
     case connected
     /// The connection was lost and the client is reconnecting. The session may or may not have
-    /// expired, so a lock holder or leader must rely on its last ``HeldNode/confirm()``.
+    /// expired, so a lock holder or leader must rely on its last ``HeldNode/confirm(after:)``.
     case suspended
     /// The client is connected to a server that has no quorum and serves only reads. Occurs only if
     /// ``ClientConfiguration/allowsReadOnly`` is set.

@@ -29,7 +29,7 @@ public struct Barrier: Sendable {
     ///   waiting.
     /// - Throws: ``RecipeError/timedOut``, or the client's error.
     public func wait(timeout: Duration? = nil) async throws {
-        try await zk.within(timeout) { [zk, path] mayBlock in
+        try await zk.waiting(at: path, within: timeout) { [zk, path] mayBlock in
             if mayBlock { return try await zk.untilGone(path) }
             do throws(ClientError) {
                 if try await zk.readRetrying(.exists(path)) == nil { return }

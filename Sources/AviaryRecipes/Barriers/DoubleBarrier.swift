@@ -44,13 +44,15 @@ public struct DoubleBarrier: Sendable {
         @_inheritActorContext _ body: @escaping @Sendable () async throws -> Result
     ) async throws -> Result {
         let own = path / ProtectionID().description
-        try await zk.within(timeout) {
+        try await zk.waiting(at: path, within: timeout) {
             try await enter(own, $0)
         } discard: {
             try await zk.release(own, czxid: nil)
         }
         do {
-            let result = try await supervised(body) { try await zk.untilSessionEnds() }
+            let result = try await zk.using(path) {
+                try await supervised(body) { try await zk.untilSessionEnds() }
+            }
             try await leave(own)
             return result
         } catch {

@@ -102,7 +102,8 @@ extension ZooKeeper {
         await sleep(until: .now + Self.timeoutGrace)
     }
 
-    /// Returns the first value of `updates`, or throws if the request timeout elapses first.
+    /// Returns the first value of `updates`, or throws if the request timeout elapses first. Since that
+    /// takes many round trips, prompt replies extend the wait, up to the session timeout.
     func first<Value>(of updates: Updates<Value>) async throws -> Value {
         let read: @Sendable () async throws -> Value = {
             for try await value in updates { return value }
@@ -112,14 +113,20 @@ extension ZooKeeper {
             requestTimeout < Self.maximumTimeout
         else { return try await read() }
         return try await race(read) {
+            let limit = ContinuousClock.now + self.negotiatedTimeout
             try await Task.sleep(for: requestTimeout, clock: .continuous)
+            while case let left = requestTimeout - self.timeSincePromptReply, left > .zero,
+                .now < limit
+            {
+                try await Task.sleep(for: left, clock: .continuous)
+            }
             throw ClientError(.timedOut)
         }
     }
 }
 
 extension Error {
-    fileprivate var isCancellation: Bool {
+    var isCancellation: Bool {
         self is CancellationError || (self as? ClientError)?.code == .cancelled
     }
 }

@@ -28,7 +28,9 @@ public struct Rendezvous<Info: Sendable>: Sendable {
     ) async throws -> Result {
         let node = try await zk.createOwn(path, parents: .persistent)
         let result = await outcome {
-            try await supervised(body) {
+            try await supervised {
+                try await zk.using(path, body)
+            } by: {
                 try await zk.untilGone(path, czxid: node.stat.czxid)
                 throw RecipeError.gone(path)
             }

@@ -62,15 +62,19 @@ public final class PersistentNode: Sendable {
         _ body: @escaping @Sendable (PersistentNode) async throws -> Result
     ) async throws -> Result {
         let mode: CreateMode = naming == .sequential ? .ephemeralSequential : .ephemeral
-        let created = try await zk.createOwn(
-            path, data, acl: acl, mode: mode, whenTaken: whenTaken, parents: parents)
+        let created = try await zk.using(path) {
+            try await zk.createOwn(
+                path, data, acl: acl, mode: mode, whenTaken: whenTaken, parents: parents)
+        }
         let node = PersistentNode(zk, created, data, acl, parents)
         let result = await outcome {
-            if naming == .exclusive { return try await node.runConfirmed(body) }
-            return try await supervised {
-                try await body(node)
-            } by: {
-                try await node.keep()
+            try await zk.using(path) {
+                if naming == .exclusive { return try await node.runConfirmed(body) }
+                return try await supervised {
+                    try await body(node)
+                } by: {
+                    try await node.keep()
+                }
             }
         }
         try await zk.release(node.state.withLock { $0.node })

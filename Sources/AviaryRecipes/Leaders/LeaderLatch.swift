@@ -44,7 +44,7 @@ public struct LeaderLatch: Sendable {
     /// again rejoins the election at the end of the queue.
     ///
     /// If leadership is lost, or cannot be confirmed in time, `body` is cancelled before another
-    /// process can become the leader.
+    /// process can become the leader. With the trait `ServiceLifecycle`, a graceful shutdown cancels the wait.
     ///
     /// - Parameters:
     ///   - timeout: the limit for the wait, not for `body`.
@@ -56,7 +56,7 @@ public struct LeaderLatch: Sendable {
         timeout: Duration? = nil,
         @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
-        try await queue.hold(timeout, body)
+        try await queue.hold(timeout, isElection: true, body)
     }
 
     /// The leader and the waiting processes, in order.

@@ -4,18 +4,16 @@ import Synchronization
 /// Tracks when the ensemble's leader last confirmed this session's exclusive ownership of a
 /// resource. The ownership is considered valid for half a session timeout after that.
 final class Confirmation: Sendable {
-    /// The number of confirmations per session timeout.
-    static let countInTimeout = 6
-
-    private let timeout: Duration
+    private let lease: Duration
+    private let interval: Duration
     private let latest: Mutex<ContinuousClock.Instant>
 
     init(_ zk: ZooKeeper, at first: ContinuousClock.Instant) {
-        timeout = zk.negotiatedTimeout
+        (lease, interval, _) = zk.holderTimers
         latest = Mutex(first)
     }
 
-    private var deadline: ContinuousClock.Instant { latest.withLock { $0 } + timeout / 2 }
+    private var deadline: ContinuousClock.Instant { latest.withLock { $0 } + lease }
 
     var isValid: Bool { .now < deadline }
 
@@ -45,7 +43,7 @@ final class Confirmation: Sendable {
     ) async throws(ClientError) {
         while true {
             let last = latest.withLock { $0 }
-            await sleep(until: last + timeout / Self.countInTimeout)
+            await sleep(until: last + interval)
             if Task.isCancelled { return }
             do throws(ClientError) {
                 record(try await confirm(last))

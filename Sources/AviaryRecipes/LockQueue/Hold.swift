@@ -133,6 +133,8 @@ extension Hold {
         _ body: @escaping @Sendable (Grant) async throws -> Result, isWatched: Bool = false
     ) async throws -> Result {
         defer { exit() }
+        let user = try zk.users.enter("\(queue)") { self.lose(ClientError(.closed)) }
+        defer { zk.users.leave(user) }
         return try await withThrowingTaskGroup(of: Result?.self) { group in
             group.addTask {
                 try await Self.$ofTask.withValue(Self.ofTask + [self]) {
@@ -152,8 +154,8 @@ extension Hold {
             defer { group.cancelAll() }
             while let outcome = await group.nextResult() {
                 // Report the loss instead of the body's result, because the loss may have caused
-                // the body to end.
-                if state.withLock({ $0.isLost }) {
+                // the body to end. A task that is cancelled along with its session has lost nothing.
+                if state.withLock({ $0.isLost }), !(Task.isCancelled && loss?.code == .closed) {
                     group.cancelAll()
                     while await group.nextResult() != nil {}
                     throw RecipeError.lockLost(loss)

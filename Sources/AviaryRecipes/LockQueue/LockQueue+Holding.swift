@@ -3,15 +3,20 @@ import AviaryClient
 extension LockQueue {
     /// Acquires the lock and runs `body` while it is held. A reentrant call does not wait.
     func hold<Result: Sendable>(
-        _ timeout: Duration?, _ body: @escaping @Sendable (Grant) async throws -> Result
+        _ timeout: Duration?, isElection: Bool = false,
+        _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
         if let hold = try heldByTask() { return try await hold.run(body) }
-        return try await hold(try await take(within: timeout)) { hold in try await hold.begin(body)
-        }
+        // A standby may wait forever. A request handler that waits for a lock is left to finish.
+        let ticket =
+            isElection
+            ? try await cancellingOnGracefulShutdown { try await take(within: timeout) }
+            : try await take(within: timeout)
+        return try await hold(ticket) { hold in try await hold.begin(body) }
     }
 
     func take(within timeout: Duration?) async throws -> Ticket {
-        try await zk.within(timeout) {
+        try await zk.waiting(at: path, within: timeout) {
             try await take(mayBlock: $0)
         } discard: {
             try await leave($0)

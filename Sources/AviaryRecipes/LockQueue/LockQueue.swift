@@ -161,7 +161,7 @@ extension LockQueue {
             if let wait = try await obstacle(names, own) {
                 guard mayBlock else { throw RecipeError.timedOut }
                 if try await wait(), isFresh(ticket), ticket.isUntouched { return true }
-            } else if .now < ticket.confirmed + zk.negotiatedTimeout / 3 {
+            } else if .now < ticket.confirmed + zk.holderTimers.maximumGrantAge {
                 // Acquire only if the session was confirmed recently; otherwise the grant could
                 // expire before the next confirmation. In that case, the loop syncs and lists the
                 // children again.
@@ -174,7 +174,7 @@ extension LockQueue {
 
     /// Whether the session was confirmed recently enough to hold the lock without another sync.
     private func isFresh(_ ticket: Ticket) -> Bool {
-        .now < ticket.confirmed + zk.negotiatedTimeout / Confirmation.countInTimeout
+        .now < ticket.confirmed + zk.holderTimers.confirmationInterval
     }
 
     /// Lists the children, after a sync if the session has not been confirmed recently.

@@ -41,7 +41,7 @@ public struct Semaphore: Sendable {
         timeout: Duration? = nil,
         @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
-        let ticket = try await zk.within(timeout) { mayBlock in
+        let ticket = try await zk.waiting(at: path, within: timeout) { mayBlock in
             try await refuseOtherRecipes()
             // The inner lock keeps waiters in order, so that only the first waiter watches the
             // leases.

@@ -40,10 +40,15 @@ extension ZooKeeper {
         configuration.retriesReads = true
         var recent: [SessionID] = []
         var delay = RestartDelay(configuration)
+        let abandoned = AbandonedSessions(at: connectString)
         while true {
+            var session: ZooKeeper?
             let result: Result? = try await withSession(
                 connectString, configuration: configuration, logger: logger
             ) { zk in
+                session = zk
+                // If this fails, those sessions expire by themselves.
+                async let _ = abandoned.close(for: zk)
                 do {
                     return try await zk.runWhileUsable(body, repeatable: repeatable, logger: logger)
                 } catch {
@@ -58,6 +63,7 @@ extension ZooKeeper {
                 }
             }
             if let result { return result }
+            session.map(abandoned.add)
             configuration.resuming = nil
             try await delay.wait()
         }
@@ -110,11 +116,10 @@ extension ZooKeeper {
     }
 
     /// Whether a new session can fix the error. If the error is `nameTaken` and one of the
-    /// `predecessors` still owns the node, this method waits until the node is deleted. An ensemble
-    /// outage can keep that earlier session alive for one more session timeout.
+    /// `predecessors` still owns the node, this method waits until the node is deleted.
     private func isCuredByRenewal(_ error: any Error, predecessors: [SessionID]) async -> Bool {
         if Failure(error, in: self) != nil {
-            return state != .closed && state != .authenticationFailed
+            return state == .expired || !(state.isFinal || users.isStopping)
         }
         switch error {
         // An earlier session has connected, so a timeout does not indicate a wrong connect string.

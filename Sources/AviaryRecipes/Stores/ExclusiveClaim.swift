@@ -39,7 +39,7 @@ public struct ExclusiveClaim: Sendable {
         _ data: String, timeout: Duration?,
         @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
-        let node = try await zk.within(timeout) { mayBlock in
+        let node = try await zk.waiting(at: path, within: timeout) { mayBlock in
             do {
                 return try await zk.createOwn(
                     path, Array(data.utf8), whenTaken: mayBlock ? .wait : .fail,

@@ -30,7 +30,7 @@ public struct SessionGuard: Sendable {
     /// Runs `body`, and cancels it if the session is lost.
     ///
     /// `body` releases its locks and nodes before it ends, which requires a reachable server. To
-    /// end without a server, close the session when `body` is cancelled.
+    /// end without a server, wrap its work in the client's `withShutdownOnCancellation`.
     ///
     /// - Throws: ``Loss`` after `body` has ended, or the error of `body`.
     public func run<Result: Sendable>(

@@ -103,7 +103,10 @@ extension Recipe {
                     return false
                 }
                 try await Task.sleep(for: zk.negotiatedTimeout)
-                trial.expect((5...7).contains(syncs.value), "\(syncs.value) syncs in one timeout")
+                let expected = zk.negotiatedTimeout / zk.holderTimers.confirmationInterval
+                trial.expect(
+                    abs(Double(syncs.value) - expected) < 1.1, "\(syncs.value) syncs in one timeout"
+                )
             }
         }
     }

@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryRecipes
 import Logging
 import ServiceLifecycle
 import Testing
@@ -50,6 +51,38 @@ struct ServiceTests {
                 #expect(error.code == .sessionExpired)
             }
             await proxy.stop()
+        }
+    }
+
+    @Test func `a standby shuts down at once, and a leader after its body`() async throws {
+        try await withTestServer { server in
+            let services = (0..<2).map { _ in
+                ZooKeeperService(server.connectString) { zk in
+                    try await LeaderLatch(zk, at: "/leader").run { _ in
+                        try await zk.create("/leading")
+                        try? await Task.sleep(for: .seconds(3600))
+                        _ = try await Task { try await zk.create("/farewell") }.value
+                    }
+                }
+            }
+            let (leader, standby) = (Self.group(services[0]), Self.group(services[1]))
+            async let leading: Void = limited { try await leader.run() }
+            try await eventually("the first leads") {
+                try await services[0].withSession { try await $0.exists("/leading") != nil }
+            }
+            async let waiting: Void = limited { try await standby.run() }
+            try await eventually("the second waits") {
+                try await services[1].withSession { try await $0.getChildren("/leader").count == 2 }
+            }
+            await standby.triggerGracefulShutdown()
+            try await waiting
+            await leader.triggerGracefulShutdown()
+            try await leading
+            await #expect(throws: ClientError.self) { try await services[0].withSession { _ in } }
+            let farewell = try await ZooKeeper.withSession(server.connectString) {
+                try await $0.exists("/farewell")
+            }
+            #expect(farewell != nil)
         }
     }
 
