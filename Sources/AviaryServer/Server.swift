@@ -51,7 +51,7 @@ package struct Server: Sendable {
         }
         let loops = try ServerLoops(clientCount: loopCount)
         let core = ServerCore(
-            settings: configuration.coreSettings(freeDescriptors: OwnProcess.freeDescriptors),
+            settings: configuration.settingsForThisMachine,
             tree: data.tree,
             authentication: authentication,
             topology: configuration.topology(recovered: data.recovered),
@@ -231,6 +231,20 @@ package struct Server: Sendable {
 }
 
 extension ServerConfiguration {
+    /// Only a snapshot lets a purge free a log, so one must come long before the disk is full.
+    private static let minimumLogsPerDisk = 8
+
+    fileprivate var settingsForThisMachine: ServerSettings {
+        var settings = coreSettings(freeDescriptors: OwnProcess.freeDescriptors)
+        if autopurgeIntervalMilliseconds > 0, let disk = Files.space(at: logDirectory),
+            disk.size > 0
+        {
+            settings.snapSizeLimitBytes = min(
+                settings.snapSizeLimitBytes, disk.size / Self.minimumLogsPerDisk)
+        }
+        return settings
+    }
+
     fileprivate var clientReports: ClientReports {
         ClientReports(
             secureClientPort: encryption.secureClientPort < 0 ? nil : encryption.secureClientPort)

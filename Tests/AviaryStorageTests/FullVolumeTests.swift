@@ -19,7 +19,7 @@ struct FullVolumeTests {
     /// - Returns: the zxid of the oldest snapshot that is left.
     private func makeRoom(missingBytes: Int, isOneDisk: Bool = true) throws -> Int64 {
         var store = member.store
-        let disk = (free: 256 << 10, size: 8 << 20)
+        let disk = (free: 64 << 10, size: 8 << 20)
         _ = try store.makeRoom(
             for: .log(byteCount: missingBytes),
             .init(wallMilliseconds: 0, snapshotDisk: disk, logDisk: disk, isOneDisk: isOneDisk))

@@ -24,15 +24,16 @@ struct MeasuredMemory: Hashable, Sendable {
         heldBytes = use.held
 
         let (ownBytes, sixteenth) = (use.tree + use.unexplained, limitBytes / 16)
-        // Buffers may take half of the last eighth, and so may released memory that proves unusable.
+        // Buffers may take half of the last eighth, and released memory that proves unusable a quarter.
         let room = min(
-            14 * sixteenth - (ownBytes - releasedBytes), 15 * sixteenth - ownBytes - use.buffers)
+            14 * sixteenth - (ownBytes - min(releasedBytes, sixteenth / 2)),
+            15 * sixteenth - ownBytes - use.buffers)
         // However full the tree is, it leaves the clients this much.
         allowanceBytes = max(sixteenth, room)
         cacheLimitBytes = max(0, allowanceBytes - (use.held - use.caches))
         bufferLimitBytes = max(sixteenth, (limitBytes - ownBytes - use.held) / 4 * 3)
         // No remedy frees idle connections or holes, so the tree must not push them over the limit.
-        let unyielding = max(0, use.connections + releasedBytes - sixteenth)
+        let unyielding = max(0, use.connections + releasedBytes - sixteenth * 3 / 2)
         limitTree(
             usedBytes: ownBytes - releasedBytes + unyielding, treeBytes: use.tree,
             limitBytes: limitBytes)

@@ -40,7 +40,8 @@ public final class ZooKeeperService: Sendable {
     ///
     /// - Throws: an error that a new session cannot cure, such as the body's own, or a failed login.
     public func run() async throws {
-        defer { current.finish(.failure(ClientError(.closed))) }
+        var ending = ClientError(.closed)
+        defer { current.finish(.failure(ending)) }
         let shutdown = OneShotEvent()
         do {
             try await cancellingOnGracefulShutdown(signaling: shutdown) { [self] in
@@ -54,12 +55,16 @@ public final class ZooKeeperService: Sendable {
                     "the body ended with an error during the shutdown",
                     metadata: ["error": "\(error)"])
             }
+        } catch {
+            ending = ClientError(.closed, detail: "the service has failed: \(error)")
+            throw error
         }
     }
 
     private func serve(with zk: ZooKeeper) async throws {
         current.update { session in exchange(&session, with: zk) !== zk }
         try await zk.withShutdownOnCancellation {
+            try await zk.waitUntilConnected()
             try await body(zk)
             for await state in zk.states where state.isFinal { try await zk.waitUntilConnected() }
             try Task.checkCancellation()

@@ -24,10 +24,15 @@ final class PlaintextHandler: ChannelDuplexHandler {
     private(set) var queuedBytes = 0
     private var isQueueLarge = false
     private var isSending = false
+    private var isClosed = false
 
     init(above socket: CiphertextHandler) { self.socket = socket }
 
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
+        if isClosed {
+            promise?.fail(ChannelError.ioOnClosedChannel)
+            return
+        }
         let bytes = unwrapOutboundIn(data)
         queuedBytes += bytes.readableBytes
         writes.append((bytes, promise))
@@ -77,10 +82,13 @@ final class PlaintextHandler: ChannelDuplexHandler {
         context.close(mode: mode, promise: promise)
     }
 
-    func handlerRemoved(context: ChannelHandlerContext) { discardWrites() }
+    func channelInactive(context: ChannelHandlerContext) {
+        discardWrites()
+        context.fireChannelInactive()
+    }
 
     private func discardWrites() {
-        queuedBytes = 0
+        (isClosed, queuedBytes) = (true, 0)
         for write in exchange(&writes, with: []) {
             write.promise?.fail(ChannelError.ioOnClosedChannel)
         }

@@ -15,7 +15,7 @@ extension SnapshotStore where Files: ~Copyable {
     /// With two, the data survives damage to the newest.
     private static var minimumSnapshots: Int { 2 }
     /// Covers small files, and the rounding to blocks.
-    private static var marginBytes: Int { 256 << 10 }
+    private static var marginBytes: Int { 64 << 10 }
 
     /// Deletes the oldest snapshots with their logs, one at a time, until there is room. Deletes nothing
     /// if that would not make enough, or during a repair or a replacement.

@@ -97,7 +97,7 @@ class FullDisk(unittest.TestCase):
         return sorted((self.server.data / 'version-2').glob('snapshot.*'))
 
     def test_the_oldest_snapshots_give_way_to_writes(self):
-        self.serve('snapCount=100', 'autopurge.snapRetainCount=30')
+        self.serve('autopurge.snapRetainCount=30')
         self.write(3 * ROOM // 10_000)
         self.assertGreater(len(self.snapshots()), 2)
         self.assertIn('the oldest snapshots and logs were deleted early', self.server.log_text())

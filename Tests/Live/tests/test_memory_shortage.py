@@ -101,6 +101,18 @@ class Shortage(harness.options.OverTLS, unittest.TestCase):
             self.assertEqual("behind", json.loads(reader.readlines()[-1])["error"])
         self.assertEqual(0, bulk.monitored(server, "memory_old_tree_bytes"))
 
+    def test_stalled_readers_that_leave_together_free_their_replies_at_once(self):
+        server = self.serve()
+        quiet, *stalled = (self.client(server) for _ in range(300))
+        bulk.complete(quiet, [create("/large", bytes(1_000_000))])
+        for client in stalled:
+            client.socket.sendall(b"".join(client.encode(*get("/large")) for _ in range(10)))
+        bulk.complete(quiet, [get("/large")])
+        for client in stalled:
+            client.abandon()
+        harness.wait_until(lambda: bulk.monitored(server, "memory_buffer_bytes") == 0, WAIT_SECONDS, "free buffers")
+        self.assertLess(bulk.peak_resident_bytes(server), LIMIT)
+
     def test_replies_that_each_need_most_of_the_buffers_take_turns(self):
         server, paths = self.serve(limit=2 * LIMIT), [f"/{number}" for number in range(1000)]
         clients = [self.client(server) for _ in range(4)]

@@ -5,7 +5,6 @@
   "4lw.commands.whitelist" .Values.fourlwCommandsWhitelist
   "quorumListenOnAllIPs" .Values.listenOnAllIPs
   "autopurge.snapRetainCount" .Values.autopurge.snapRetainCount
-  "snapSizeLimitInKb" 1000000
   "autopurge.purgeInterval" .Values.autopurge.purgeInterval
   "metricsProvider.className" "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
   "metricsProvider.httpPort" 9141) -}}
