@@ -59,15 +59,21 @@ let package = Package(
         program("Helix", with: ["HelixCluster"], besides: ["Cluster"]),
         tests("HelixTests", of: ["Helix", "Daemons", "Programs"]),
         library("MidoNetStorage", path: "MidoNet/Storage"),
-        .target(name: "CDatapath", path: "MidoNet/CDatapath"),
+        // TAP devices and packet headers, for MidoNet and openNetVM.
+        .target(name: "CDatapath", path: "CDatapath"),
+        .target(
+            name: "Datapath", dependencies: ["CDatapath"], path: "Datapath", exclude: ["lab.sh"],
+            swiftSettings: settings),
         program(
-            "MidoNet", with: ["MidoNetStorage", "CDatapath", nio],
-            besides: ["Storage", "CDatapath", "Packets.md", "lab"]),
+            "MidoNet", with: ["MidoNetStorage", "CDatapath", "Datapath", nio],
+            besides: ["Storage", "Packets.md", "lab"]),
         tests("MidoNetTests", of: ["MidoNet", "Programs"]),
         library("OpenNetVMDatastore", path: "OpenNetVM/Datastore"),
         program(
-            "OpenNetVM", with: ["OpenNetVMDatastore"],
-            besides: ["Datastore", "cleanup", "go", "join", "leave", "settings.sh"]),
+            "OpenNetVM", with: ["OpenNetVMDatastore", "Datapath", nio],
+            besides: [
+                "Datastore", "cleanup", "go", "join", "lab", "leave", "Frames.md", "settings.sh",
+            ]),
         tests("OpenNetVMTests", of: ["OpenNetVM", "Programs"]),
 
         // What the programs of the next lines have in common: sessions, Ctrl-C, questions in lines.

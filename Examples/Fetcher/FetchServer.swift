@@ -26,12 +26,27 @@ struct FetchServer: Sendable {
                         try await node.publish(every: .milliseconds(250)) { "\(waiting.value)" }
                     }
                 },
-                { try await followShare(of: me) },
-                { while true { try await system.masters(id: me).run(master) } })
+                { try await retryingWhileDenied { try await followShare(of: me) } },
+                { try await retryingWhileDenied { try await system.masters(id: me).run(master) } })
+        }
+    }
+
+    /// Repeats `work`. A master with a login makes its nodes private, and a new ACL causes no event.
+    private func retryingWhileDenied(_ work: () async throws -> Void) async throws {
+        while true {
+            do {
+                try await work()
+                try Task.checkCancellation()
+            } catch let error as ClientError where error.refusal == .noAuth {
+                say("waiting, because another member's nodes are private: \(error)")
+                try await Task.sleep(for: .seconds(5))
+            }
         }
     }
 
     private func followShare(of me: String) async throws {
+        // Without a share, this server fetches nothing.
+        defer { pace.withLock { $0.pagesInSecond = 0 } }
         for try await shares in system.shares.updates {
             let share = shares.entries[me].flatMap { Int(String(decoding: $0, as: UTF8.self)) }
             pace.withLock { $0.pagesInSecond = share ?? 0 }

@@ -23,8 +23,13 @@ struct Fetcher: AsyncParsableCommand {
             var screen = Screen()
             let system = FetchingSystem(zk)
             for try await servers in system.servers.changes {
-                let master = try await system.masters.participants().first?.text
-                let shares = try await system.shares.snapshot()?.entries ?? [:]
+                var (master, shares) = (String?.none, [String: [UInt8]]())
+                do {
+                    master = try await system.masters.participants().first?.text
+                    shares = try await system.shares.snapshot()?.entries ?? [:]
+                } catch let error as ClientError where error.refusal == .noAuth {
+                    // They are a private master's, and are shown as missing.
+                }
                 screen.show(
                     servers.map { server in
                         let share = String(decoding: shares[server.id] ?? [], as: UTF8.self)

@@ -58,13 +58,14 @@ struct Helix: AsyncParsableCommand {
     }
 
     func run() async throws {
+        guard create.isEmpty else {
+            return try await unlessInterrupted { try await client.withServers(createCluster) }
+        }
         try await untilInterrupted { try await client.withServers(run) }
     }
 
     private func run(_ servers: Servers) async throws {
-        if !create.isEmpty {
-            try await createCluster(servers)
-        } else if let participant {
+        if let participant {
             try await work(servers) {
                 try await Participant(cluster: $0, name: participant).run { partition, old, new in
                     // A database would open its files here, or start to serve.

@@ -10,7 +10,7 @@ struct MidoNet: AsyncParsableCommand {
         abstract: "A virtual network whose agents share their state through ZooKeeper.",
         subcommands: [
             Run.self, RunClusterNode.self, CreateRouter.self, CreateNetwork.self, CreatePort.self,
-            CreateFloatingIP.self,
+            CreateFloatingIP.self, CreateRoute.self, CreateUplink.self, SetMembers.self,
             CreateLoadBalancer.self, SetFirewall.self, CreateContainer.self, CreateVTEPZone.self,
             CreateVTEP.self, Bind.self, Delete.self, Trace.self, Status.self,
         ], defaultSubcommand: Run.self)

@@ -52,6 +52,7 @@ struct ClusterView {
         for host in hosts { packets.add(host.packets) }
         lines.append("packets: \(packets)")
         lines.append("received from other hosts: \(packets.received)")
+        lines.append("malformed frames: \(packets.malformed)")
         return lines + skipped.map { "skipped, cannot be read: \($0)" }
     }
 
@@ -60,7 +61,8 @@ struct ClusterView {
         let services = Dictionary(grouping: functions) { $0.service }
         let texts = services.keys.sorted().map { service -> String in
             let instances = services[service, default: []]
-            let percent = Int(instances[0].statistics.ringUse * 100)
+            let percent = Int(
+                (instances.map { $0.statistics.busy ?? $0.statistics.ringUse }.max() ?? 0) * 100)
             return "\(service): \(instances.count) at \(percent) %"
         }
         return texts.joined(separator: "   ")

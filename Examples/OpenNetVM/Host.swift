@@ -1,18 +1,24 @@
-import Glibc
 import OpenNetVMDatastore
 import Synchronization
 
-/// A host, simulated: cores with network functions on them, and packets that come in. It knows nothing
-/// of ZooKeeper.
+/// A host's cores with their network functions, and the switch that takes frames from one to the next. It
+/// knows nothing of ZooKeeper.
 final class Host: Sendable {
+    typealias Output = @Sendable (ChainedFrame) -> Void
+    typealias Launcher = @Sendable (_ service: Int, @escaping Output) -> any RunningFunction
+    /// Returns whether the frame has left.
+    typealias Transmitter = @Sendable ([UInt8]) -> Bool
+
     /// What became of packets.
     struct Packets: CustomStringConvertible {
+        /// Queued for a function here.
         var handled = 0
-        /// To a host that runs their service.
+        /// To other hosts.
         var sent = 0
         var dropped = 0
         /// From other hosts.
         var received = 0
+        var malformed = 0
 
         var description: String {
             "\(handled) handled, \(sent) sent to other hosts, \(dropped) dropped"
@@ -23,125 +29,119 @@ final class Host: Sendable {
             sent += more.sent
             dropped += more.dropped
             received += more.received
+            malformed += more.malformed
         }
     }
 
     private struct State {
-        /// How many instances run here, by service.
-        var instances: [Int: Int] = [:]
+        var functions: [Int: [any RunningFunction]] = [:]
+        /// Nil while the host works alone.
+        var placement: Placement?
+        var network: Transmitter?
+        var ports: [Transmitter] = []
         var packets = Packets()
     }
 
     let address: MACAddress
-    /// Nil for a host without a network.
-    let wire: Wire?
     private let cores: Int
-    private let traffic: Traffic
+    private let launch: Launcher
     private let state = Mutex(State())
 
-    init(_ address: MACAddress, cores: Int = 6, traffic: Traffic = Traffic(), wire: Wire? = nil) {
-        self.wire = wire
+    init(_ address: MACAddress, cores: Int, launch: @escaping Launcher) {
         self.address = address
         self.cores = cores
-        self.traffic = traffic
+        self.launch = launch
     }
 
-    var instances: [Int: Int] { state.withLock { $0.instances } }
+    convenience init(_ address: MACAddress, cores: Int = 6, catalog: Catalog = Catalog()) {
+        self.init(address, cores: cores) { Instance(catalog.handler(of: $0), output: $1) }
+    }
+
+    // MARK: Functions
+
+    /// How many instances run here, by service.
+    var instances: [Int: Int] { state.withLock { $0.functions.mapValues(\.count) } }
     var packets: Packets { state.withLock { $0.packets } }
     var freeCores: Int { cores - instances.values.reduce(0, +) }
 
     /// Starts an instance of a service, if there is a core for it.
     func start(_ service: Int) {
-        if freeCores > 0 { change(service, by: 1) }
+        guard freeCores > 0 else { return }
+        let function = launch(service) { [weak self] in self?.forward($0) }
+        state.withLock { $0.functions[service, default: []].append(function) }
     }
 
+    /// The instance still handles the frames in its ring.
     func stop(_ service: Int) {
-        if instances[service] != nil { change(service, by: -1) }
-    }
-
-    private func change(_ service: Int, by difference: Int) {
-        traffic.change(service, by: difference)
         state.withLock { state in
-            let count = state.instances[service, default: 0] + difference
-            state.instances[service] = count == 0 ? nil : count
+            _ = state.functions[service]?.popLast()
+            if state.functions[service]?.isEmpty == true { state.functions[service] = nil }
         }
     }
 
-    /// How an instance does; those of a service share its packets evenly.
+    func measure() {
+        for function in state.withLock({ $0.functions.values.joined() }) { function.measure() }
+    }
+
+    /// - Parameter instance: counts from 1.
     func statistics(of service: Int, instance: Int = 1) -> Statistics {
-        let percent = Int((traffic.load(of: service) * 100).rounded())
-        let handled = min(percent, 100)
-        return Statistics(
-            label: "NF \(instance)", received: percent * 1000, sent: handled * 1000,
-            ringUse: Double(handled) / 100, freeCores: freeCores)
+        let function = state.withLock { $0.functions[service]?.dropFirst(instance - 1).first }
+        var statistics = function?.statistics ?? Statistics(ringUse: 0)
+        (statistics.label, statistics.freeCores) = ("NF \(instance)", freeCores)
+        return statistics
     }
 
-    /// Handles the packets that other hosts send here.
-    func receive(from wire: Wire) async {
-        for await burst in wire.bursts {
-            state.withLock { state in
-                let isHere = state.instances[burst.service] != nil
-                state.packets.received += Int(burst.packets)
-                state.packets[keyPath: isHere ? \Packets.handled : \Packets.dropped] += Int(
-                    burst.packets)
+    // MARK: Frames
+
+    func connect(network: Transmitter?, ports: [Transmitter]) {
+        state.withLock { ($0.network, $0.ports) = (network, ports) }
+    }
+
+    func use(_ placement: Placement) { state.withLock { $0.placement = placement } }
+
+    /// Takes a frame from one of this host's ports.
+    func enter(_ bytes: [UInt8], chain: [Int], exitPort: UInt8) {
+        guard let frame = Frame(bytes) else { return count(\.malformed) }
+        forward(ChainedFrame(frame: frame, chain: chain[...], origin: address, exitPort: exitPort))
+    }
+
+    /// Takes a frame from the network between the hosts, which also floods those for other addresses.
+    func receive(_ bytes: [UInt8]) {
+        guard bytes.starts(with: address.bytes) else { return }
+        guard let item = ChainedFrame(encapsulated: bytes) else { return count(\.malformed) }
+        count(\.received)
+        deliver(item)
+    }
+
+    private func forward(_ item: ChainedFrame) {
+        var (item, host) = (item, item.origin)
+        let (placement, network) = state.withLock { ($0.placement, $0.network) }
+        if let service = item.chain.first {
+            let placement = placement ?? Placement(instances: instances.mapValues { [address: $0] })
+            guard let chosen = placement.instance(of: service, for: item.frame.flowHash) else {
+                return count(\.dropped)
             }
+            (host, item.instance) = chosen
         }
+        if host == address { return deliver(item) }
+        count(network?(item.encapsulated(from: address, to: host)) == true ? \.sent : \.dropped)
     }
 
-    /// Handles the service's packets that come to this host, or sends them where it runs.
-    ///
-    /// - Parameter route: nil for a host that works alone.
-    func forward(_ service: Int, by route: Route?) async throws {
-        var route = route
-        while true {
-            var burst = Packets()
-            var outgoing: [String: UInt16] = [:]
-            for _ in 0..<320 {
-                if instances[service] != nil {
-                    burst.handled += 1
-                } else if let mac = try await route?.address(for: .random(in: 0 ... .max)) {
-                    outgoing[mac, default: 0] += 1
-                } else {
-                    burst.dropped += 1
-                }
-            }
-            for (mac, count) in outgoing {
-                let isSent =
-                    wire?.send(Wire.Burst(service: service, packets: count), to: mac) == true
-                burst[keyPath: isSent ? \Packets.sent : \Packets.dropped] += Int(count)
-            }
-            state.withLock { [burst] in $0.packets.add(burst) }
-            try await Task.sleep(for: .milliseconds(100))
+    /// The sender's choice stands, so hosts that briefly disagree cannot pass a frame back and forth.
+    private func deliver(_ item: ChainedFrame) {
+        var item = item
+        guard let service = item.chain.popFirst() else {
+            let port = state.withLock { $0.ports.dropFirst(Int(item.exitPort)).first }
+            if port?(item.frame.bytes) != true { count(\.dropped) }
+            return
         }
-    }
-}
-
-/// The packets that come to all hosts of this program. They rise and fall, and the instances of a service
-/// share them.
-final class Traffic: Sendable {
-    static let services = 1...3
-
-    /// How many instances it takes for what comes now.
-    private let demand: @Sendable (_ service: Int) -> Double
-    private let instances = Mutex<[Int: Int]>([:])
-
-    init(demand: @escaping @Sendable (_ service: Int) -> Double = Traffic.tide) {
-        self.demand = demand
+        let function = state.withLock {
+            $0.functions[service].map { $0[Int(item.instance) % $0.count] }
+        }
+        count(function?.enqueue(item) == true ? \.handled : \.dropped)
     }
 
-    /// High and low every two minutes, each service at another time.
-    static func tide(_ service: Int) -> Double {
-        let seconds: Int = time(nil) + 40 * service
-        let phase: Double = Double(seconds % 120) / 120
-        return 1.6 + 1.4 * sin(2 * Double.pi * phase)
-    }
-
-    func change(_ service: Int, by difference: Int) {
-        instances.withLock { $0[service, default: 0] += difference }
-    }
-
-    /// What comes for each instance of a service; more than 1 is too much.
-    func load(of service: Int) -> Double {
-        demand(service) / Double(max(1, instances.withLock { $0[service, default: 0] }))
+    private func count(_ outcome: WritableKeyPath<Packets, Int>) {
+        state.withLock { $0.packets[keyPath: outcome] += 1 }
     }
 }

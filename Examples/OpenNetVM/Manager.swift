@@ -3,7 +3,7 @@ import AviaryRecipes
 import OpenNetVMDatastore
 import Shared
 
-/// Keeps the datastore up to date with a simulated host, and scales its services.
+/// Keeps the datastore up to date with a host, and scales its services.
 struct Manager {
     private(set) var registration: Registration
     let host: Host
@@ -29,9 +29,7 @@ struct Manager {
                     var manager = Manager(registration: registration, host: host)
                     try await manager.run()
                 }
-                for service in Traffic.services {
-                    group.addTask { try await host.forward(service, by: Route(zk, to: service)) }
-                }
+                group.addTask { try await Placement.follow(zk, host.use) }
                 // Not `waitForAll`, which would keep an error until all have ended.
                 for try await _ in group {}
             }
@@ -40,6 +38,7 @@ struct Manager {
 
     private mutating func run() async throws {
         while true {
+            host.measure()
             try await work()
             try await Task.sleep(for: .seconds(1))
         }
@@ -69,8 +68,13 @@ struct Manager {
 
     /// Adds an instance of a busy service, or stops one of an idle service.
     mutating func scale(_ service: Int) async throws {
-        let use = host.statistics(of: service).ringUse
-        let isIdle = use < 0.25 && host.instances[service, default: 0] > 1
+        let all = (0..<host.instances[service, default: 0]).map {
+            host.statistics(of: service, instance: $0 + 1)
+        }
+        let use = all.map(\.ringUse).max() ?? 0
+        // Rings stay empty until a function is saturated, so they do not show whether fewer would do.
+        let work = all.reduce(0) { $0 + ($1.busy ?? 0) }
+        let isIdle = use < 0.25 && work < 0.75 * Double(all.count - 1)
         guard use >= 0.7 || isIdle, try await registration.mayScale(service, every: pause) else {
             return
         }

@@ -17,6 +17,7 @@ struct OpenNetVM: AsyncParsableCommand {
     @Option(help: "A service that this host runs from the start; can be repeated.")
     var service: [Int] = [1]
 
+    @OptionGroup var options: HostOptions
     @OptionGroup var client: ClientOptions
     @OptionGroup var listen: ListenOption
 
@@ -25,15 +26,22 @@ struct OpenNetVM: AsyncParsableCommand {
         help: "Work with other hosts. So do --server, and ONVM_DISTRIBUTED if it is not empty.")
     var isDistributed = false
 
+    func validate() throws {
+        if address == nil, options.hasDevices {
+            throw ValidationError("--tap and --port need this host's MAC address")
+        }
+    }
+
     func run() async throws {
         try await untilInterrupted { [self] in
             guard let address else { return try await client.withServers(playCluster) }
-            let host = Host(address, wire: try Wire(on: listen.address))
+            let host = options.host(address)
+            let wire = try options.attach(host, listeningOn: listen.address)
             for service in service { host.start(service) }
             if isDistributed || client.server != nil || variable("ONVM_DISTRIBUTED") != nil {
                 let ownServer =
                     "\(variable("ONVM_ZK_IP") ?? "localhost"):\(variable("ONVM_ZK_PORT") ?? "2791")"
-                try await manage([host], client.servers(at: client.server ?? ownServer))
+                try await manage([(host, wire)], client.servers(at: client.server ?? ownServer))
             } else {
                 try await workAlone(host)
             }
@@ -41,29 +49,30 @@ struct OpenNetVM: AsyncParsableCommand {
     }
 
     private func playCluster(_ servers: Servers) async throws {
-        let traffic = Traffic()
-        let hosts = try Traffic.services.map { number in
-            let wire = try Wire(on: listen.address(ofMember: number))
-            let host = Host(MACAddress(local: UInt8(number)), traffic: traffic, wire: wire)
+        let hosts = try Generator.services.map { number in
+            let host = options.host(MACAddress(local: UInt8(number)))
             host.start(number)
-            return host
+            return (host, try options.attach(host, listeningOn: listen.address(ofMember: number)))
         }
         try await manage(hosts, servers)
     }
 
-    private func manage(_ hosts: [Host], _ servers: Servers) async throws {
+    private func manage(_ hosts: [(host: Host, wire: Wire?)], _ servers: Servers) async throws {
         try await withThrowingTaskGroup { group in
-            for host in hosts {
+            for (host, wire) in hosts {
                 group.addTask { try await Manager.run(host, servers: servers) }
-                guard let wire = host.wire else { continue }
-                group.addTask { await host.receive(from: wire) }
+                group.addTask {
+                    try await options.generator(hasPeaks: address == nil)?.run(into: host)
+                }
+                guard let wire else { continue }
+                group.addTask { for await frame in wire.frames { host.receive(frame) } }
                 group.addTask {
                     try await servers.withSessionRenewal {
                         try await wire.run(as: host.address, $0)
                     }
                 }
             }
-            group.addTask { try await ClusterView.run(hosts, servers: servers) }
+            group.addTask { try await ClusterView.run(hosts.map(\.host), servers: servers) }
             for try await _ in group {}
         }
     }
@@ -71,13 +80,14 @@ struct OpenNetVM: AsyncParsableCommand {
     /// Without ZooKeeper, and so without the other hosts.
     private func workAlone(_ host: Host) async throws {
         try await withThrowingTaskGroup { group in
-            for service in Traffic.services {
-                group.addTask { try await host.forward(service, by: nil) }
-            }
+            group.addTask { try await options.generator(hasPeaks: false)?.run(into: host) }
             group.addTask {
                 var screen = Screen()
                 while true {
-                    screen.show(["\(host.address) works alone", "packets: \(host.packets)"])
+                    screen.show([
+                        "\(host.address) works alone", "packets: \(host.packets)",
+                        "malformed frames: \(host.packets.malformed)",
+                    ])
                     try await Task.sleep(for: .seconds(1))
                 }
             }

@@ -4,26 +4,22 @@ import OpenNetVMDatastore
 import Shared
 import Synchronization
 
-/// Stands in for the Ethernet between hosts: carries packets to a MAC address over UDP.
+/// Stands in for the Ethernet between hosts: carries frames to a MAC address over UDP.
 final class Wire: Sendable {
-    struct Burst: Codable {
-        var service: Int
-        var packets: UInt16
-    }
-
-    private let tunnel: Tunnel<Burst>
+    private let tunnel: Tunnel<[UInt8]>
     /// UDP addresses by MAC address.
     private let peers = Mutex<[String: String]>([:])
 
     init(on address: NetworkAddress) throws {
-        tunnel = try Tunnel(on: address)
+        tunnel = try Tunnel(on: address, codec: .bytes)
     }
 
-    var bursts: AsyncStream<Burst> { tunnel.messages }
+    var frames: AsyncStream<[UInt8]> { tunnel.messages }
 
-    /// - Returns: whether the packets have left this host.
-    func send(_ burst: Burst, to mac: String) -> Bool {
-        peers.withLock { $0[mac] }.map { tunnel.send(burst, to: $0) } ?? false
+    /// - Returns: whether the frame has left this host.
+    func send(_ frame: [UInt8]) -> Bool {
+        let mac = "\(MACAddress(bytes: frame.prefix(6)))"
+        return peers.withLock { $0[mac] }.map { tunnel.send(frame, to: $0) } ?? false
     }
 
     /// Publishes this host's UDP address, and follows those of the others.

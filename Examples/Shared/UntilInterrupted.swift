@@ -1,5 +1,6 @@
 import Dispatch
 import Glibc
+import Synchronization
 
 /// Runs `body` until it ends, or Ctrl-C or `kill` cancel it: so what it has at the ensemble is gone at
 /// once.
@@ -15,4 +16,18 @@ public func untilInterrupted(_ body: @escaping @Sendable () async throws -> Void
     let outcome = await work.result
     for source in sources { source.cancel() }
     if !work.isCancelled { try outcome.get() }
+}
+
+/// Like `untilInterrupted`, for a command that has failed unless `body` completes.
+public func unlessInterrupted(_ body: @escaping @Sendable () async throws -> Void) async throws {
+    let isDone = Mutex(false)
+    try await untilInterrupted {
+        try await body()
+        isDone.withLock { $0 = true }
+    }
+    guard isDone.withLock({ $0 }) else { throw Interruption() }
+}
+
+private struct Interruption: Error, CustomStringConvertible {
+    let description = "interrupted; the outcome is unknown"
 }

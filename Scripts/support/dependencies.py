@@ -45,6 +45,7 @@ KUBERNETES_PACKAGES = ("kubernetes-server=1.34", "kubernetes-client=1.34", "kube
 # Each package, with a program or file that shows it is installed.
 DEBIAN_PACKAGES = {
     "bind9-dnsutils": "dig",
+    "bird2": "/usr/sbin/bird",
     "chromium": "chromium",
     "chromium-driver": "chromedriver",
     "curl": "curl",
@@ -64,6 +65,9 @@ DEBIAN_PACKAGES = {
     "redis-server": "redis-server",
     "spin": "spin",
     "strace": "strace",
+    "tcpdump": "tcpdump",
+    "wireguard-go": "wireguard-go",
+    "wireguard-tools": "wg",
     "zookeeper": "/usr/share/java/zookeeper.jar",
     "zookeeper-bin": "/usr/lib/zookeeper/bin/cli_mt",
 }

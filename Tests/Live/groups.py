@@ -20,7 +20,7 @@ GROUPS = {
         tools top transfer tree""",
     "console": "console console_* http_limits monitoring prometheus",
     "chart": "chart container kubernetes kubernetes_*",
-    "examples": "example_libraries example_systems examples fault_matrix midonet midonet_packets",
+    "examples": "example_libraries example_systems examples fault_matrix midonet midonet_* opennetvm_frames",
     "manual": "manual procedures",
 }
 
@@ -40,7 +40,9 @@ NOT_IN_CI = """administrators.Rebinding administrators.Sites.test_image administ
     midonet_packets.Container midonet_packets.Download midonet_packets.Monitor kubernetes_backups
     migrate.Ensembles recipes.Recipes recovery_tools.FromInit restore.MixedMembers roundtrip.RoundTrip zkcli
     top.Large top.Secured changes.Faults.test_a_reader_continues_* continuous_backup.Faults.test_fifty_*
-    continuous_backup.Faults.test_the_loss_* herds differential.BesideApache.test_a_leader_kill_*"""
+    continuous_backup.Faults.test_the_loss_* herds differential.BesideApache.test_a_leader_kill_*
+    midonet_routes.Outage midonet_routes.Uplinks midonet_routes.VPN opennetvm_frames.Counts opennetvm_frames.Download
+    opennetvm_frames.Overload"""
 
 MARKERS = {
     **dict.fromkeys(GROUPS, "a group of live tests"),

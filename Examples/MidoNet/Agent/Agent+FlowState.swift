@@ -50,7 +50,8 @@ extension Agent {
         try await store.connect()
         guard storeFailure != nil else { return report("\(host): stores flow state in \(store)") }
         // The store may have come back empty.
-        let own = connections.all.filter { $0.keys.contains { ports[$0.port] != nil } }
+        let bound = Set(ports.keys.map(Port.tracked))
+        let own = connections.all.filter { $0.keys.contains { bound.contains($0.port) } }
         try await write(own, to: store)
         storeFailure = nil
         failedSaves = 0
@@ -109,7 +110,7 @@ extension Agent {
     /// - Returns: the store's error, if any.
     private func load(_ port: Port.ID, from store: any FlowStateStore) async -> (any Error)? {
         do {
-            let entries = try await store.connections(of: port)
+            let entries = try await store.connections(of: Port.tracked(port))
             if case let unreadable = entries.count(where: { $0 == nil }), unreadable > 0 {
                 report("\(host): unreadable entries of \(port) skipped in \(store): \(unreadable)")
             }

@@ -42,18 +42,20 @@ extension Agent {
         var findings = Simulation.Findings()
         var flow = Flow(action: .drop, received: key, tags: [])
         do throws(Obstacle) {
-            let (connection, owner, peer) = try simulate(key, natPort, &findings)
+            let (connection, egress, owner, peer) = try simulate(key, natPort, &findings)
             flow.action = owner == host ? .deliver : .tunnel(to: peer)
-            flow.received = connection.translation(of: key)
+            flow.received = PortPacket(packet: connection.translation(of: key).packet, port: egress)
             learn(connection)
-            if owner != host { tunnel.send(.flowState(connection, from: tunnelAddress), to: peer) }
+            for other in findings.uplinkTunnels.union([peer]) where other != tunnelAddress {
+                tunnel.send(.flowState(connection, from: tunnelAddress), to: other)
+            }
             if owner != host, payload != nil {
                 flow.tunnelKey = .random(in: 1 ... .max)
                 tunnelKeys[flow.tunnelKey] = TunnelKey(origin: key, received: flow.received)
                 tunnel.send(
                     .tunnelKey(flow.tunnelKey, origin: key, received: flow.received), to: peer)
             }
-            if key == connection.sent { save(connection) }
+            if key.tracked == connection.sent { save(connection) }
         } catch {
             switch error {
             case .dropped(_, let icmp): flow.icmp = icmp
@@ -79,7 +81,7 @@ extension Agent {
     /// The simulation must be gone before `connections` changes, or the table would be copied.
     private func simulate(
         _ key: PortPacket, _ natPort: Int?, _ findings: inout Simulation.Findings
-    ) throws(Obstacle) -> (Connection, Host.ID, String) {
+    ) throws(Obstacle) -> (Connection, Port.ID, Host.ID, String) {
         var simulation = Simulation(known: known, connections: connections, natPort: natPort)
         defer { findings = simulation.findings }
         return try simulation.run(key)
@@ -96,8 +98,10 @@ extension Agent {
             switch frame {
             case .flowState(let connection, let peer):
                 // A connection can outlive the lease of its NAT port, so the egress host has the last word.
-                if isWorking(connection.received.port),
-                    let rival = connections.rival(of: connection)
+                if let rival = connections.rival(of: connection),
+                    ports.keys.contains(where: {
+                        Port.tracked($0) == connection.received.port && isWorking($0)
+                    })
                 {
                     if peer != tunnelAddress {
                         tunnel.send(.flowState(rival, from: tunnelAddress), to: peer)
@@ -106,7 +110,7 @@ extension Agent {
                     learn(connection)
                 }
             case .packet(let packet, let origin, let peer):
-                if connections[origin]?.translation(of: origin) != packet {
+                if connections[origin]?.translation(of: origin) != packet.tracked {
                     tunnel.send(.flowStateMissing(origin), to: peer)
                 } else if isWorking(packet.port) {
                     deliver.yield(packet)
@@ -116,7 +120,7 @@ extension Agent {
                 tunnelKeys[key] = TunnelKey(origin: origin, received: received)
             case .ip(let packet, let key, let peer):
                 if let flow = tunnelKeys[key],
-                    connections[flow.origin]?.translation(of: flow.origin) == flow.received
+                    connections[flow.origin]?.translation(of: flow.origin) == flow.received.tracked
                 {
                     transmit(packet, at: flow.received.port)
                 } else {

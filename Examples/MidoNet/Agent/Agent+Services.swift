@@ -5,57 +5,29 @@ import Shared
 
 /// What a host does besides moving packets.
 extension Agent {
-    /// Runs the containers of this host until their session has expired. It is another one than the
-    /// agent's, with a short timeout, since they are soon needed elsewhere.
-    func runContainers() async throws {
+    /// Runs this host's containers and BGP sessions until their session has expired. It is another one
+    /// than the agent's, with a short timeout, since other hosts must soon take their place.
+    func runFailFastServices(_ store: ObjectStore) async throws {
         do {
-            try await servers.with(sessionTimeout: settings.failFastTimeout).withSession {
-                [host, root, report, settings] zk in
-                let names = settings.containerCommands.keys.sorted()
-                let capacity = ContainerCapacity(commands: names.isEmpty ? nil : names)
-                try await ContainerHost(zk: zk, host: host, root: root, capacity: capacity).run {
-                    container, publish in
-                    report("\(host): starts container \(container.id)")
-                    defer { report("\(host): stops container \(container.id)") }
-                    if container.command != nil { return try await self.run(container, publish) }
-                    try await publish(ContainerStatus(code: .running, host: host))
-                    try await untilCancelled()
-                }
+            try await servers.with(sessionTimeout: settings.failFastTimeout).withSession { zk in
+                try await first(
+                    { try await self.runContainers(zk) },
+                    { try await self.runUplinks(peered: true, zk, store) })
             }
-        } catch let error as ClientError where error.code == .sessionExpired {}
+        } catch let error as ClientError where error.code == .sessionExpired {
+        } catch is SessionGuard.Loss {}
     }
 
-    /// Runs a BGP session on each uplink of this host.
-    func runBGP(_ zk: ZooKeeper, _ store: ObjectStore) async throws {
-        let bound = store.updates(of: Host.self, host).map(\.ports)
-        try await forEach(in: bound) { [host, root] id in
-            guard let port = try? await store.get(Port.self, id),
-                let router = port.router
-            else { return }
-            try await BGPSpeaker(zk: zk, host: host, root: root, port: id, period: .seconds(1)).run
-            {
-                try await RoutingTable.withTable(zk, host: host, root: root, router: router) {
-                    try await self.followPeer(of: port, $0)
-                }
-            } status: {
-                await "neighbours: \(self.ports[id]?.isPeerUp == true ? 1 : 0)"
-            }
-        }
-    }
-
-    /// The simulated peer, at 169.254.0.1, announces a default route while it is up.
-    private func followPeer(of uplink: Port, _ table: RoutingTable) async throws {
-        let route = Route(to: .all, gateway: 0xa9fe_0001, port: uplink.uuid)
-        while true {
-            let isUp = ports[uplink.id]?.isPeerUp == true
-            do {
-                if !isUp {
-                    try await table.forget([route])
-                } else if !table.routes.contains(route) {
-                    try await table.learn([route])
-                }
-            } catch let error as ClientError where error.code == .connectionLost {}
-            try await Task.sleep(for: .milliseconds(200))
+    private func runContainers(_ zk: ZooKeeper) async throws {
+        let names = settings.containerCommands.keys.sorted()
+        let capacity = ContainerCapacity(commands: names.isEmpty ? nil : names)
+        try await ContainerHost(zk: zk, host: host, root: root, capacity: capacity).run {
+            [host, report] container, publish in
+            report("\(host): starts container \(container.id)")
+            defer { report("\(host): stops container \(container.id)") }
+            if container.command != nil { return try await self.run(container, publish) }
+            try await publish(ContainerStatus(code: .running, host: host))
+            try await untilCancelled()
         }
     }
 

@@ -39,6 +39,9 @@ actor Agent {
         var isInterfaceUp = true
         /// For an uplink: whether the simulated BGP peer is up.
         var isPeerUp = true
+        /// For an uplink with a real peer: what its daemon last said, and the link to that daemon.
+        var bgp: Bird.Report?
+        var daemonLink: EthernetLink?
         /// Whether the wait for its stored connections is over, even if in vain.
         var isPrepared = false
         /// Whether its stored connections have been loaded.
@@ -122,19 +125,30 @@ actor Agent {
 
     /// Runs until the task is cancelled.
     ///
+    /// - Parameter predecessor: the session of an agent of this process that has stopped. After an outage
+    ///   it would keep the host for another timeout, so it is closed.
     /// - Throws: ``Failure/hostTaken(_:)``; `SessionGuard.Loss`, after which others have taken the
     ///   ports for dead: only a new agent may go on.
-    func run() async throws {
+    func run(after predecessor: SessionCredentials? = nil) async throws {
         try await servers.with(sessionTimeout: settings.sessionTimeout).withSession {
             [settings] zk in
             try await SessionGuard(zk, grace: settings.grace).run {
-                try await zk.withShutdownOnCancellation { try await self.run(with: zk) }
+                try await zk.withShutdownOnCancellation {
+                    try await self.run(with: zk, after: predecessor)
+                }
             }
         }
     }
 
-    private func run(with zk: ZooKeeper) async throws {
+    private func run(with zk: ZooKeeper, after predecessor: SessionCredentials?) async throws {
         try await zk.waitUntilConnected()
+        if let predecessor {
+            var resuming = servers
+            resuming.configuration.resuming = predecessor
+            // This fails if the session has expired already.
+            try? await resuming.withSession { try await $0.waitUntilConnected() }
+            try await zk.withRetries { try await zk.sync() }
+        }
         self.zk = zk
         // From here on nobody else speaks for the host.
         try await takeHost(zk, patience: settings.patience ?? zk.negotiatedTimeout * 2)
@@ -148,8 +162,8 @@ actor Agent {
             zk, at: root.store("state"), namespace: host, objects: store.root)
         let flowStores = flowStores(zk)
         try await withThrowingDiscardingTaskGroup { group in
-            group.addTask { while !Task.isCancelled { try await self.runContainers() } }
-            group.addTask { try await self.runBGP(zk, store) }
+            group.addTask { while !Task.isCancelled { try await self.runFailFastServices(store) } }
+            group.addTask { try await self.runUplinks(peered: false, zk, store) }
             group.addTask { try await self.monitorPools(zk, store, state) }
             group.addTask { [root] in try await BlockRecycler(zk: zk, root: root).run() }
             group.addTask { try await self.tellStatus(state) }

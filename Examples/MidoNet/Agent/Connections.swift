@@ -9,7 +9,9 @@ struct Connection: Codable, Hashable, Sendable {
     /// How packets of both directions enter the virtual network.
     var keys: [PortPacket] { [sent, received.reply] }
 
-    func translation(of key: PortPacket) -> PortPacket { key == sent ? received : sent.reply }
+    func translation(of key: PortPacket) -> PortPacket {
+        key.tracked == sent ? received : sent.reply
+    }
 }
 
 /// An agent's connection tracking table.
@@ -19,7 +21,7 @@ struct Connections {
 
     private var entries: [PortPacket: (connection: Connection, end: ContinuousClock.Instant)] = [:]
 
-    subscript(key: PortPacket) -> Connection? { entries[key]?.connection }
+    subscript(key: PortPacket) -> Connection? { entries[key.tracked]?.connection }
 
     var all: [Connection] {
         entries.compactMap { $0.key == $0.value.connection.sent ? $0.value.connection : nil }

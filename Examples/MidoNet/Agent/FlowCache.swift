@@ -27,9 +27,10 @@ struct FlowCache {
 
     var count: Int { flows.count }
 
-    subscript(key: PortPacket) -> Flow? { flows[key]?.flow }
+    subscript(key: PortPacket) -> Flow? { flows[key.tracked]?.flow }
 
     mutating func add(_ flow: Flow, for key: PortPacket, at now: ContinuousClock.Instant) {
+        let key = key.tracked
         remove(key)
         flows[key] = (flow, now + Self.lifetime)
         for tag in flow.tags { keys[tag, default: []].insert(key) }
@@ -47,6 +48,7 @@ struct FlowCache {
     }
 
     mutating func remove(_ key: PortPacket) {
+        let key = key.tracked
         guard let old = flows.removeValue(forKey: key) else { return }
         for tag in old.flow.tags {
             keys[tag]?.remove(key)

@@ -46,4 +46,14 @@ struct PortPacket: Codable, Hashable, Sendable {
     var port: Port.ID
 
     var reply: PortPacket { PortPacket(packet: packet.reply, port: port) }
+
+    /// The packet as flows and connections know it.
+    var tracked: PortPacket { PortPacket(packet: packet, port: Port.tracked(port)) }
+}
+
+extension Port {
+    /// Connections know all of a router's uplinks by the first one's id, so they can move between them.
+    static func tracked(_ id: ID) -> ID {
+        id.utf8.firstIndex { $0 == NeutronUplink.separator.value }.map { String(id[..<$0]) } ?? id
+    }
 }

@@ -9,6 +9,8 @@ struct Simulation {
         var staleNeighbour: Neighbour?
         /// The bridge has yet to learn the sender's MAC address.
         var isSenderUnknown = false
+        /// The hosts at which packets of this connection may come in from the outside.
+        var uplinkTunnels: Set<String> = []
     }
 
     let known: [Tag: any Sendable]
@@ -21,24 +23,24 @@ struct Simulation {
     var steps: [(text: String, tag: Tag)]?
     var findings = Findings()
 
-    /// - Returns: the packet's connection, and the host of the port at which it leaves.
+    /// - Returns: the packet's connection, and the port at which it leaves, with its host.
     mutating func run(_ sent: PortPacket) throws(Obstacle) -> (
-        connection: Connection, host: Host.ID, tunnel: String
+        connection: Connection, egress: Port.ID, host: Host.ID, tunnel: String
     ) {
         let ingress: Port = try need(.port(sent.port))
         note("enters at port \(ingress.id)", .port(ingress.id))
         var network: Network?
         if let id = ingress.network {
-            guard sent.packet.source.address == ingress.address else {
-                throw .dropped(reason: "spoofed source address")
-            }
             network = try need(.network(id), Network.self)
             findings.isSenderUnknown =
                 try need(.macTable(id), Bridge.self).port(of: ingress.mac) != ingress.id
         }
         var router: Router?
-        if let id = network?.router ?? ingress.router {
+        if let id = network?.router ?? ingress.uplinkRouter {
             router = try need(.router(id), Router.self)
+        }
+        if network != nil, try !maySend(from: sent.packet.source.address, at: ingress, router) {
+            throw .dropped(reason: "spoofed source address")
         }
 
         let established = connections[sent]
@@ -53,7 +55,7 @@ struct Simulation {
         let egress: Port = try need(
             .port(findEgress(to: packet.destination.address, from: network, router)))
         let proposed = Connection(
-            sent: sent, received: PortPacket(packet: packet, port: egress.id))
+            sent: sent.tracked, received: PortPacket(packet: packet, port: egress.id).tracked)
         try filter(established ?? proposed, uplink: router?.uplink)
         let isActive: Bool = try need(.isActive(egress.id))
         guard isActive, let host = egress.host else {
@@ -62,19 +64,20 @@ struct Simulation {
         let tunnel: String = try need(.tunnel(host))
         let connection: Connection
         if let established {
-            guard established.translation(of: sent).port == egress.id else {
+            guard established.translation(of: sent).port == proposed.received.port else {
                 throw .dropped(reason: "the address has moved to another port")
             }
             connection = established
         } else {
-            connection = try open(proposed, to: egress, router)
+            connection = try open(proposed, to: need(.port(proposed.received.port)), router)
         }
         note("port \(egress.id) is up on \(host)", .isActive(egress.id))
         if host != ingress.host { note("is tunnelled to \(tunnel)", .tunnel(host)) }
-        return (connection, host, tunnel)
+        if let router, network == nil || egress.network == nil { try findUplinkTunnels(of: router) }
+        return (connection, egress.id, host, tunnel)
     }
 
-    private mutating func need<Value>(_ tag: Tag, _: Value.Type = Value.self) throws(Obstacle)
+    mutating func need<Value>(_ tag: Tag, _: Value.Type = Value.self) throws(Obstacle)
         -> Value
     {
         findings.tags.insert(tag)
@@ -82,12 +85,12 @@ struct Simulation {
     }
 
     /// Another client's private object must not stop a router's other traffic.
-    private mutating func isDenied(_ tag: Tag) -> Bool {
+    mutating func isDenied(_ tag: Tag) -> Bool {
         findings.tags.insert(tag)
         return known[tag] is TopologyReader.Denied
     }
 
-    private mutating func note(_ text: @autoclosure () -> String, _ tag: Tag) {
+    mutating func note(_ text: @autoclosure () -> String, _ tag: Tag) {
         steps?.append((text(), tag))
     }
 
@@ -105,25 +108,15 @@ struct Simulation {
         guard let router else {
             throw .dropped(reason: "the network has no router", icmp: .networkUnreachable)
         }
-        for id in router.networks
-        where !isDenied(.network(id)) {
-            guard try need(.network(id), Network.self).subnet.contains(address) else { continue }
+        if let id = try self.network(of: address, on: router) {
             note("router \(router.id) forwards it to network \(id)", .router(router.id))
             return try resolve(Neighbour(address: address, network: id, device: .router(router.id)))
         }
-        // The address may be in an unreadable network, and must then not leave the cloud.
-        for id in router.networks where isDenied(.network(id)) { throw .missing(.network(id)) }
-        guard network != nil, let uplink = router.uplink, let number = UInt32(ipv4: address),
-            let route = try need(.routes(router.id), RoutingTable.self).route(to: number),
-            try need(.port(uplink), Port.self).uuid == route.port
-        else {
+        guard network != nil, let port = try nextHop(to: address, on: router) else {
             throw .dropped(
                 reason: "router \(router.id) has no route to \(address)", icmp: .networkUnreachable)
         }
-        note(
-            "router \(router.id) has learned \(route.destination) via \(uplink)", .routes(router.id)
-        )
-        return uplink
+        return port
     }
 
     private mutating func resolve(_ neighbour: Neighbour) throws(Obstacle) -> Port.ID {

@@ -6,6 +6,7 @@ enum Tag: Hashable, Sendable, CustomStringConvertible {
     case network(Network.ID)
     case router(Router.ID)
     case rule(NATRule.ID)
+    case staticRoute(StaticRoute.ID)
     case pool(Pool.ID)
     case firewall(Port.ID)
     /// The port to which the API has given an address.
@@ -29,6 +30,7 @@ enum Tag: Hashable, Sendable, CustomStringConvertible {
         case .network(let id): "network \(id)"
         case .router(let id): "router \(id)"
         case .rule(let id): "rule \(id)"
+        case .staticRoute(let id): "route \(id)"
         case .pool(let id): "pool \(id)"
         case .firewall(let id): "the firewall of \(id)"
         case .owner(let address, _): "the owner of \(address)"

@@ -39,6 +39,8 @@ struct TopologyReader: Sendable {
         case .port(let id): try await relay(tag, store.updates(of: Port.self, id)) { $0 }
         case .router(let id): try await relay(tag, store.updates(of: Router.self, id)) { $0 }
         case .rule(let id): try await relay(tag, store.updates(of: NATRule.self, id)) { $0 }
+        case .staticRoute(let id):
+            try await relay(tag, store.updates(of: StaticRoute.self, id)) { $0 }
         case .pool(let id): try await relay(tag, store.updates(of: Pool.self, id)) { $0 }
         case .firewall(let id): try await readFirewall(of: id)
         case .owner(let address, let network):

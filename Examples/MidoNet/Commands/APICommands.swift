@@ -3,7 +3,6 @@ import AviaryClient
 import AviaryRecipes
 import MidoNetStorage
 import Shared
-import Synchronization
 
 /// A subcommand that runs once against an existing ensemble.
 protocol APICommand: AsyncParsableCommand, Sendable {
@@ -14,14 +13,12 @@ protocol APICommand: AsyncParsableCommand, Sendable {
 extension APICommand {
     func run() async throws {
         guard let server = client.server else { throw ValidationError("--server is required") }
-        let isDone = Mutex(false)
         do {
-            try await untilInterrupted {
+            try await unlessInterrupted {
                 try await client.servers(at: server).withSession { zk in
                     // The previous command may have used another server.
                     try await zk.sync()
                     try await run(zk)
-                    isDone.withLock { $0 = true }
                 }
             }
         } catch let error as ObjectStoreError {
@@ -31,9 +28,6 @@ extension APICommand {
         } catch RecipeError.unreadable(let path, let reason) {
             throw Failure(
                 description: "\(path) is damaged (\(reason)); restore its data with aviary shell")
-        }
-        guard isDone.withLock({ $0 }) else {
-            throw Failure(description: "interrupted; the outcome is unknown")
         }
     }
 }
@@ -108,17 +102,37 @@ struct CreatePort: NeutronCommand {
     }
 }
 
-struct CreateFloatingIP: NeutronCommand {
-    static let configuration = CommandConfiguration(abstract: "Give a port a public address.")
+struct CreateFloatingIP: APICommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Give a port or a load balancer a public address.")
 
     @OptionGroup var client: ClientOptions
     @OptionGroup var neutron: QueueOption
     @Argument var address: String
-    @Argument var port: String
+    @Argument(help: "A port, or else an existing load balancer.") var port: String
 
-    func change() throws -> NeutronChange {
-        try .create(
-            NeutronFloatingIP(id: address, address: address, port: port))
+    func run(_ zk: ZooKeeper) async throws {
+        let store = ObjectStore.topology(zk, root: MidoNet.root)
+        var floating = NeutronFloatingIP(id: address, address: address, port: port)
+        if (try? await store.get(NeutronLoadBalancer.self, port)) != nil,
+            try await zk.exists(store.root / NeutronPort.typeName / port) == nil
+        {
+            floating = NeutronFloatingIP(id: address, address: address, loadBalancer: port)
+        }
+        try await neutron.submit(.create(floating), zk)
+    }
+}
+
+struct SetMembers: APICommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Replace the members of a load balancer.")
+
+    @OptionGroup var client: ClientOptions
+    @Argument var name: String
+    @Argument var ports: [String]
+
+    func run(_ zk: ZooKeeper) async throws {
+        try await TopologyAPI(zk).setMembers(of: name, to: ports)
     }
 }
 
@@ -186,7 +200,7 @@ struct Bind: APICommand {
 
 struct Delete: APICommand {
     enum Kind: String, CaseIterable, ExpressibleByArgument {
-        case router, network, port
+        case router, network, port, route, uplink
         case floatingIP = "floating-ip"
         case loadBalancer = "load-balancer"
         case firewall, container, vtep
@@ -215,6 +229,8 @@ struct Delete: APICommand {
         case .vtepZone: return try await TopologyAPI(zk).deleteVTEPZone(name)
         case .router: type = NeutronRouter.self
         case .network: type = NeutronNetwork.self
+        case .route: type = NeutronRoute.self
+        case .uplink: type = NeutronUplink.self
         case .port: type = NeutronPort.self
         case .floatingIP: type = NeutronFloatingIP.self
         case .loadBalancer: type = NeutronLoadBalancer.self

@@ -1,6 +1,7 @@
 import ArgumentParser
 import AviaryClient
 import AviaryRecipes
+import Datapath
 import MidoNetStorage
 import Shared
 
@@ -87,6 +88,7 @@ struct Trace: APICommand {
         case .network(let id): store.root / Network.typeName / id
         case .router(let id): store.root / Router.typeName / id
         case .rule(let id): store.root / NATRule.typeName / id
+        case .staticRoute(let id): store.root / StaticRoute.typeName / id
         case .pool(let id): store.root / Pool.typeName / id
         case .firewall(let id): store.root / Firewall.typeName / id
         case .owner(let address, let id):

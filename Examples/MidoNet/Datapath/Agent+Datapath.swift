@@ -1,3 +1,5 @@
+import Datapath
+import FoundationEssentials
 import MidoNetStorage
 
 /// Connects TAP devices to the agent's flows, which decide everything.
@@ -6,12 +8,30 @@ extension Agent {
         let name: String
         let device: TAPDevice
         var link: EthernetLink
+        /// On an uplink with a BGP peer, the address of its daemon.
+        let daemonAddress: String?
 
         init(_ name: String, _ device: TAPDevice, of port: Port) {
             self.name = name
             self.device = device
             link = EthernetLink(
-                gateway: port.router == nil ? nil : port.address, transmit: device.send)
+                gateway: port.network == nil ? port.address : nil,
+                machine: port.network == nil ? port.peering?.peerAddress : port.address
+            ) { device.send($0) }
+            daemonAddress = port.peering == nil ? nil : port.address
+        }
+
+        /// A bridge between the device and its machine would hide that the machine's link is down.
+        var isUp: Bool {
+            guard device.isUp == true else { return false }
+            let bridged = try? FileManager.default.contentsOfDirectory(
+                atPath: "/sys/class/net/\(name)/master/brif")
+            return bridged?.contains { $0 != name && Self.hasCarrier($0) } ?? true
+        }
+
+        private static func hasCarrier(_ name: String) -> Bool {
+            FileManager.default.contents(atPath: "/sys/class/net/\(name)/carrier")?.first
+                == UInt8(ascii: "1")
         }
     }
 
@@ -64,7 +84,7 @@ extension Agent {
                 ports[id]?.linkFailure = "\(error)"
             }
         }
-        return interfaces[id]?.device.isUp == true
+        return interfaces[id]?.isUp == true
     }
 
     func receiveFrames() async {
@@ -81,6 +101,10 @@ extension Agent {
 
     private func receive(_ frame: [UInt8], at port: Port.ID) throws(DropReason) {
         guard let (flow, packet) = try interfaces[port]?.link.receive(frame) else { return }
+        if flow.destination.address == interfaces[port]?.daemonAddress {
+            ports[port]?.daemonLink?.send(packet.bytes)
+            return
+        }
         let key = PortPacket(packet: flow, port: port)
         if case .error = packet.kind, connections[key] == nil { throw .unrelated }
         if flows.count >= Self.maximumFlows, connections[key] == nil { throw .overloaded }
@@ -89,7 +113,7 @@ extension Agent {
             return transmit(packet.rejection(.fragmentationNeeded, mtu: settings.mtu), at: port)
         }
         // A new connection from a reused source port must not inherit the old one's backend.
-        if packet.opensConnection, let old = connections[key], old.sent == key,
+        if packet.opensConnection, let old = connections[key], old.sent == key.tracked,
             old.received.packet.destination != flow.destination
         {
             connections.remove(old)

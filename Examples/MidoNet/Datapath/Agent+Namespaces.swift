@@ -1,12 +1,14 @@
 import AviaryClient
 import AviaryRecipes
+import Datapath
 import MidoNetStorage
 import Shared
 
-/// Runs containers and haproxy, each in a namespace behind a port. Callers hold the exclusive right
+/// Runs containers, haproxy and BIRD, each in a namespace behind a port. Callers hold the exclusive right
 /// to do so, and are cancelled before they lose it.
 extension Agent {
     static let healthPollInterval = Duration.milliseconds(250)
+    private static let maximumQueuedBatches = 256
     private static let restartDelay = Duration.seconds(1)
     /// A command that ends sooner never counts as running, so the scheduler tries another host.
     private static let startupTime = Duration.seconds(1)
@@ -16,7 +18,10 @@ extension Agent {
         guard let line = container.command.flatMap({ settings.containerCommands[$0] }),
             let port = container.ownPort
         else { throw DatapathError(description: "this host does not have the container's command") }
-        let command = ["env", "MIDONET_CONTAINER=\(container.id)", "sh", "-c", line]
+        // Without the trap, the shell would die of SIGTERM at once, and the namespace with it.
+        let command = [
+            "env", "MIDONET_CONTAINER=\(container.id)", "sh", "-c", "trap exit TERM\n" + line,
+        ]
         try await supervise("container \(container.id)") {
             try await run(command, at: port) { [host] in
                 try await Task.sleep(for: Self.startupTime)
@@ -41,18 +46,63 @@ extension Agent {
             }
             try await HAProxy.with(members, checkPort: checkPort) { haproxy in
                 try await run(haproxy.command, at: pool.monitorPort) {
-                    try await self.poll(haproxy, of: pool)
+                    try await self.poll(haproxy.health) { $0.health[pool.id] = $1 }
                 }
             }
         }
     }
 
-    private func poll(_ haproxy: HAProxy, of pool: Pool) async throws {
+    /// The daemon has the uplink's address, and gets the packets for that address instead of the router.
+    func runBird(for uplink: Port) async throws {
+        guard let peering = uplink.peering else { return }
+        try await supervise("bird for \(uplink.id)") {
+            let (frames, feed) = AsyncStream<[[UInt8]]>.makeStream(
+                bufferingPolicy: .bufferingOldest(Self.maximumQueuedBatches))
+            try await Bird.with(peering, at: uplink.address) { bird in
+                let receive: TAPDevice.Receiver = { feed.yield($0) }
+                try await Namespace.with(receive: receive) {
+                    [mtu = settings.mtu] namespace, device in
+                    ports[uplink.id]?.daemonLink = EthernetLink(machine: uplink.address) {
+                        device.send($0)
+                    }
+                    defer {
+                        ports[uplink.id]?.bgp = nil
+                        ports[uplink.id]?.daemonLink = nil
+                    }
+                    try await first(
+                        {
+                            for await batch in frames {
+                                await self.relay(batch, fromDaemonOf: uplink.id)
+                            }
+                        },
+                        { try await self.poll(bird.report) { $0.ports[uplink.id]?.bgp = $1 } },
+                        {
+                            let end = try await namespace.run(
+                                bird.command, address: uplink.address, mtu: mtu,
+                                grace: Self.healthPollInterval)
+                            throw DatapathError(description: "the daemon ended with \(end)")
+                        })
+                }
+            }
+        }
+    }
+
+    private func relay(_ frames: [[UInt8]], fromDaemonOf uplink: Port.ID) {
+        for frame in frames {
+            transmit(try? ports[uplink]?.daemonLink?.receive(frame)?.1.bytes, at: uplink)
+        }
+    }
+
+    /// Throws if a daemon has not answered for five seconds.
+    private func poll<Answer: Sendable>(
+        _ ask: @Sendable () async throws -> Answer,
+        store: @Sendable (isolated Agent, Answer) -> Void
+    ) async throws {
         var answeredAt = ContinuousClock.now
         while true {
             try await Task.sleep(for: Self.healthPollInterval)
             do {
-                health[pool.id] = try await haproxy.health()
+                store(self, try await ask())
                 answeredAt = .now
             } catch  where .now < answeredAt + .seconds(5) {
                 // It may still be starting.

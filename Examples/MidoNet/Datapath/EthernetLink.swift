@@ -1,3 +1,6 @@
+import Datapath
+import MidoNetStorage
+
 /// Ethernet and ARP between the agent and the one machine at a port. The agent answers ARP requests
 /// with its own MAC address, so only IP packets go further.
 struct EthernetLink {
@@ -12,13 +15,18 @@ struct EthernetLink {
 
     /// On an uplink, the only address for which the agent answers.
     private let gateway: String?
+    /// The address to ask for with ARP; nil for the destination of each packet.
+    private let machine: [UInt8]?
     private let transmit: ([UInt8]) -> Void
     private var machineMAC: [UInt8]?
     private var unresolved: [[UInt8]] = []
     private var fragmented: [[UInt8]: Packet] = [:]
 
-    init(gateway: String? = nil, transmit: @escaping ([UInt8]) -> Void) {
+    init(gateway: String? = nil, machine: String? = nil, transmit: @escaping ([UInt8]) -> Void) {
         self.gateway = gateway
+        self.machine = machine.flatMap { UInt32(ipv4: $0) }.map {
+            withUnsafeBytes(of: $0.bigEndian) { Array($0) }
+        }
         self.transmit = transmit
     }
 
@@ -52,9 +60,10 @@ struct EthernetLink {
         guard packet.count >= IPv4Packet.minimumHeaderBytes else { return }
         if let machineMAC { return send([Self.ipv4[...], packet[...]], to: machineMAC[...]) }
         if unresolved.count < Self.maximumUnresolvedPackets { unresolved.append(packet) }
+        let target = machine?[...] ?? packet[16..<20]
         let all = ArraySlice<UInt8>(repeating: 0xff, count: 6)
         send(
-            [Self.arp[...], [1], Self.agentMAC[...], packet[12..<16], all, packet[16..<20]], to: all
+            [Self.arp[...], [1], Self.agentMAC[...], packet[12..<16], all, target], to: all
         )
     }
 

@@ -1,28 +1,19 @@
-import FoundationEssentials
-import Glibc
 import MidoNetStorage
-import NIOCore
-import NIOPosix
-import Shared
 
 /// The files of a haproxy that checks one pool's members. The agents balance the traffic themselves.
 struct HAProxy: Sendable {
-    private let directory: String
+    private let folder: DaemonFolder
     private let members: [Port.ID]
 
-    var command: [String] { ["haproxy", "-db", "-C", directory, "-f", "haproxy.cfg"] }
+    var command: [String] { ["haproxy", "-db", "-C", folder.path, "-f", "haproxy.cfg"] }
 
     static func with(
         _ members: [Port], checkPort: UInt16, _ body: (HAProxy) async throws -> Void
     ) async throws {
-        let directory = FileManager.default.temporaryDirectory.path + "/midonet-\(UUID())"
-        guard mkdir(directory, 0o700) == 0 else {
-            throw DatapathError.system("create \(directory)")
+        let text = configuration(members.map(\.address), checkPort: checkPort)
+        try await DaemonFolder.with("haproxy.cfg", containing: text) {
+            try await body(HAProxy(folder: $0, members: members.map(\.id)))
         }
-        defer { try? FileManager.default.removeItem(atPath: directory) }
-        try configuration(members.map(\.address), checkPort: checkPort)
-            .write(toFile: directory + "/haproxy.cfg", atomically: false, encoding: .utf8)
-        try await body(HAProxy(directory: directory, members: members.map(\.id)))
     }
 
     /// Servers are numbered, and addresses validated, so the topology cannot add a directive.
@@ -44,12 +35,7 @@ struct HAProxy: Sendable {
 
     /// Whether each member is up. Members that have not been checked yet are missing.
     func health() async throws -> [Port.ID: Bool] {
-        let table = try await first(
-            { try await statistics() },
-            {
-                try await Task.sleep(for: .seconds(2))
-                throw DatapathError(description: "haproxy does not answer")
-            })
+        let table = try await folder.ask("show stat", at: "statistics")
         var health: [Port.ID: Bool] = [:]
         // The columns svname, status and check_status.
         for line in table.split(separator: "\n") {
@@ -60,21 +46,5 @@ struct HAProxy: Sendable {
             health[members[index]] = fields[17].hasPrefix("UP")
         }
         return health
-    }
-
-    private func statistics() async throws -> String {
-        let socket = try await ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup)
-            .connect(unixDomainSocketPath: directory + "/statistics") { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    try NIOAsyncChannel<ByteBuffer, ByteBuffer>(
-                        wrappingChannelSynchronously: channel)
-                }
-            }
-        return try await socket.executeThenClose { input, output in
-            try await output.write(ByteBuffer(string: "show stat\n"))
-            var text = ""
-            for try await part in input { text += String(buffer: part) }
-            return text
-        }
     }
 }

@@ -1,3 +1,4 @@
+import Datapath
 import MidoNetStorage
 
 /// Why the datapath drops a frame before the topology is consulted.
@@ -35,20 +36,13 @@ struct IPv4Packet: Hashable, Sendable {
 
     init(_ data: ArraySlice<UInt8>) throws(DropReason) {
         bytes = Array(data)
-        let body = try checkHeader(at: 0)
-        let length = bytes[word: 2]
-        guard (body...bytes.count).contains(length), bytes.checksum(of: 0..<body) == 0 else {
-            throw .malformed
-        }
+        guard let header = IPv4Header(in: bytes) else { throw .malformed }
+        let (body, length) = (header.body.lowerBound, header.body.upperBound)
         bytes.removeLast(bytes.count - length)
         guard bytes[16] < 224, let transport = Packet.Transport(rawValue: bytes[9]) else {
             throw .unsupported
         }
-        let offset = (bytes[word: 6] & 0x1fff) * 8
-        let minimum = transport == .tcp ? 20 : 8
-        // Neither may a header be split over fragments, nor overwritten by one (RFC 1858).
-        guard (offset > 0 ? offset : length - body) >= minimum else { throw .malformed }
-        if offset > 0 { return }
+        if header.isLaterFragment { return }
         if transport == .icmp, Self.errorTypes.contains(bytes[body]) {
             guard !hasMoreFragments, bytes.checksum(of: body..<length) == 0 else {
                 throw .malformed
@@ -104,18 +98,11 @@ struct IPv4Packet: Hashable, Sendable {
 
     private func body(of start: Int) -> Int { start + Int(bytes[start] & 15) * 4 }
 
-    /// - Returns: the offset after the header.
-    private func checkHeader(at start: Int) throws(DropReason) -> Int {
-        guard start < bytes.count, (0x45...0x4f).contains(bytes[start]),
-            body(of: start) <= bytes.count
-        else { throw .malformed }
-        return body(of: start)
-    }
-
     /// An echo's identifier is the port of the side that pings. The other side has port 0.
     private func flow(at start: Int) throws(DropReason) -> Packet {
-        let body = try checkHeader(at: start)
-        guard body + 8 <= bytes.count else { throw .malformed }
+        guard let body = IPv4Header.end(in: bytes, at: start), body + 8 <= bytes.count else {
+            throw .malformed
+        }
         guard let transport = Packet.Transport(rawValue: bytes[start + 9]) else {
             throw .unsupported
         }

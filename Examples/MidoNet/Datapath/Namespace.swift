@@ -1,4 +1,5 @@
 import CDatapath
+import Datapath
 import Dispatch
 import Glibc
 import Synchronization

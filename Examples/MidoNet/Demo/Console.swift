@@ -1,3 +1,4 @@
+import Datapath
 import Dispatch
 import MidoNetStorage
 import Shared
@@ -41,7 +42,7 @@ actor Console {
         }
         switch (words[0], ["up": true, "down": false][words[2]], words.count) {
         case ("link", let isUp?, 3): await agent.setInterface(of: port.id, isUp: isUp)
-        case ("peer", let isUp?, 3) where port.router != nil:
+        case ("peer", let isUp?, 3) where port.uplinkRouter != nil:
             await agent.setPeer(of: port.id, isUp: isUp)
         case ("send", nil, 4):
             guard let number = UInt16(words[2]), let destination = Endpoint(words[3]) else {

@@ -45,10 +45,10 @@ struct Display {
     private func services(_ ports: [Port]) -> [String] {
         var lines: [String] = []
         for port in ports {
-            guard let host = port.host,
-                let status = view.state(.bgp, of: Port.typeName, port.id, by: host)
-            else { continue }
-            lines.append(Self.row("gateway", port.id, host, status.text))
+            guard let host = port.host, port.uplinkRouter != nil else { continue }
+            let status = view.state(.bgp, of: Port.typeName, port.id, by: host)?.text
+            lines.append(
+                Self.row("gateway", port.id, host, status ?? "down: its host does not report"))
         }
         lines += view.all(VTEPZone.self).map { zone in
             let proxy = view.proxy(of: zone.id)?.text.prefix { $0 != "#" } ?? "none"

@@ -1,3 +1,4 @@
+import AviaryClient
 import AviaryRecipes
 import MidoNetStorage
 import Shared
@@ -12,15 +13,20 @@ struct Hypervisor {
 
     func run(beside machines: @escaping @Sendable (Agent) async throws -> Void) async throws {
         var isRestart = false
+        var predecessor: SessionCredentials?
         while true {
+            let agent = try Agent(host, servers: servers, settings: settings, report: report)
             do {
-                let agent = try Agent(host, servers: servers, settings: settings, report: report)
-                return try await first({ try await agent.run() }, { try await machines(agent) })
+                return try await first(
+                    { [predecessor] in try await agent.run(after: predecessor) },
+                    { try await machines(agent) })
             } catch is SessionGuard.Loss where restartsAgent {
                 report("\(host): the agent has lost its session, and starts again")
             } catch Agent.Failure.hostTaken where isRestart {
                 // The ensemble still has the previous session.
             }
+            predecessor = await agent.zk?.credentials ?? predecessor
+            _ = consume agent
             isRestart = true
             try await Task.sleep(for: .seconds(1))
         }

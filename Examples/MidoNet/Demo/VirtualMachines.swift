@@ -1,3 +1,4 @@
+import Datapath
 import MidoNetStorage
 import Shared
 
@@ -5,7 +6,9 @@ import Shared
 struct VirtualMachines {
     let agent: Agent
 
-    static func address(at port: Port) -> String { port.router == nil ? port.address : Cloud.world }
+    static func address(at port: Port) -> String {
+        port.uplinkRouter == nil ? port.address : Cloud.world
+    }
 
     /// Each machine opens connections now and then, and answers the others.
     func run() async throws {
@@ -28,7 +31,9 @@ struct VirtualMachines {
         for round in 0... {
             for port in await agent.workingPorts {
                 // BGP peers go down for five seconds in each minute.
-                if port.router != nil { await agent.setPeer(of: port.id, isUp: round % 120 < 110) }
+                if port.uplinkRouter != nil {
+                    await agent.setPeer(of: port.id, isUp: round % 120 < 110)
+                }
                 let choice = Int.random(in: Cloud.addresses.indices)
                 let source = Endpoint(Self.address(at: port), 5000 + choice)
                 await agent.send(

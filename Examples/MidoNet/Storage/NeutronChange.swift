@@ -8,7 +8,7 @@ package struct NeutronChange: Codable, Hashable, Sendable, CustomStringConvertib
 
     private static let types: [any NeutronObject.Type] = [
         NeutronRouter.self, NeutronNetwork.self, NeutronPort.self, NeutronFloatingIP.self,
-        NeutronLoadBalancer.self, NeutronFirewall.self,
+        NeutronLoadBalancer.self, NeutronFirewall.self, NeutronRoute.self, NeutronUplink.self,
     ]
 
     private let operation: Operation

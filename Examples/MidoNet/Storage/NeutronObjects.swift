@@ -109,11 +109,18 @@ public struct NeutronPort: NeutronObject, Hashable {
     }
 }
 
-/// A public address of one port. Its translation is a rule for each direction.
+/// A public address of one port or load balancer. Its translation is a rule for each direction.
 public struct NeutronFloatingIP: NeutronObject, Hashable {
     public var id: String
     public var address: String
     public var port: String?
+    public var loadBalancer: String?
+
+    public init(id: String, address: String, loadBalancer: String) {
+        self.id = id
+        self.address = address
+        self.loadBalancer = loadBalancer
+    }
 
     public init(id: String, address: String, port: String) {
         self.id = id
@@ -124,8 +131,16 @@ public struct NeutronFloatingIP: NeutronObject, Hashable {
     public func translation(in transaction: ObjectTransaction) async throws -> [any StoredObject] {
         try TopologyError.check(address: address)
         let reservation = Reservation(address, owner: id)
-        guard let port else { return [reservation] }
-        let inside = try await transaction.get(NeutronPort.self, port)
+        let inside: (network: Network.ID, address: String)
+        if let port {
+            let target = try await transaction.get(NeutronPort.self, port)
+            inside = (target.network, target.address)
+        } else if let loadBalancer {
+            let target = try await transaction.get(NeutronLoadBalancer.self, loadBalancer)
+            inside = (target.network, target.address)
+        } else {
+            return [reservation]
+        }
         let router = try await transaction.router(of: inside.network)
         for network in try await transaction.get(Router.self, router).networks
         where try await transaction.get(Network.self, network).subnet.contains(address) {
@@ -152,6 +167,7 @@ public struct NeutronLoadBalancer: NeutronObject, Hashable {
     public var members: [String]
     /// See ``Pool/checkPort``.
     public var checkPort: UInt16?
+    var floatingIP: String?
 
     public init(id: String, network: String, address: String, members: [String]) {
         self.id = id
@@ -203,7 +219,7 @@ extension ObjectTransaction {
         return addresses
     }
 
-    fileprivate func router(of network: Network.ID) async throws -> Router.ID {
+    func router(of network: Network.ID) async throws -> Router.ID {
         guard let router = try await get(Network.self, network).router else {
             throw TopologyError("network \(network) has no router")
         }

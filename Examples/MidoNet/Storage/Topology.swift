@@ -27,6 +27,11 @@ public struct Router: StoredObject, Hashable {
     public var networks: [String] = []
     public var rules: [String] = []
     public var pools: [String] = []
+    /// Further ports to the outside, each with a BGP peer.
+    package var peeredUplinks: [String]?
+    package var routes: [String]?
+
+    package var uplinks: [Port.ID] { (uplink.map { [$0] } ?? []) + (peeredUplinks ?? []) }
 }
 
 /// A virtual machine's port on a network, or a router's uplink.
@@ -43,6 +48,14 @@ public struct Port: StoredObject, Hashable {
     public var interface: String?
     /// Names the port in routes.
     public var uuid = UUID()
+    /// For an uplink with a BGP peer: its router, and its session.
+    package var peeredRouter: String?
+    package var peering: BGPPeering?
+    /// The static routes that lead here.
+    package var routes: [String]?
+
+    /// The router, if this is one of its uplinks.
+    package var uplinkRouter: Router.ID? { router ?? peeredRouter }
 
     public var mac: String {
         let bytes = uuid.uuid
@@ -121,6 +134,12 @@ extension ObjectStore {
                 ObjectBinding(\Router.uplink, .refuse, \Port.router, .clear),
                 ObjectBinding(\Router.rules, .refuse, \NATRule.router, .clear),
                 ObjectBinding(\Router.pools, .refuse, \Pool.router, .clear),
+                ObjectBinding(\Router.peeredUplinks.orEmpty, .refuse, \Port.peeredRouter, .clear),
+                ObjectBinding(\Router.routes.orEmpty, .refuse, \StaticRoute.router, .clear),
+                ObjectBinding(\Port.routes.orEmpty, .refuse, \StaticRoute.port, .clear),
+                ObjectBinding(
+                    \NeutronLoadBalancer.floatingIP, .refuse, \NeutronFloatingIP.loadBalancer,
+                    .clear),
                 ObjectBinding(\Host.ports, .clear, \Port.host, .clear),
                 ObjectBinding(\NeutronPort.floatingIP, .refuse, \NeutronFloatingIP.port, .clear),
                 ObjectBinding(

@@ -1,3 +1,4 @@
+import AviaryClient
 import AviaryRecipes
 
 /// Objects that Neutron does not know, and that the cluster's services act on.
@@ -48,15 +49,35 @@ extension TopologyAPI {
         }
     }
 
+    /// Also deletes a container whose data is damaged.
     public func deleteContainer(_ id: String) async throws {
+        let store = ObjectStore.topology(zk, root: root)
         try await change { transaction in
-            if let own = try await transaction.get(ServiceContainer.self, id).ownPort {
+            var released: [Port.ID]
+            do {
+                released =
+                    try await transaction.get(ServiceContainer.self, id).ownPort.map { [$0] } ?? []
+                try await transaction.delete(ServiceContainer.self, id)
+            } catch RecipeError.unreadable(let path, _) {
+                try await zk.delete(path)
+                // While another object is damaged, it may be the owner.
+                released = (try? await Self.ownerlessServicePorts(in: store)) ?? []
+            }
+            for own in released {
                 var port = try await transaction.get(Port.self, own)
                 (port.host, port.interface) = (nil, nil)
                 try await transaction.update(port)
             }
-            try await transaction.delete(ServiceContainer.self, id)
         }
+    }
+
+    private static func ownerlessServicePorts(in store: ObjectStore) async throws -> [Port.ID] {
+        let owned =
+            try await store.all(ServiceContainer.self).compactMap(\.ownPort)
+            + store.all(Pool.self).map(\.monitorPort)
+        return try await store.all(Port.self).filter {
+            $0.interface == Port.serviceInterface && !owned.contains($0.id)
+        }.map(\.id)
     }
 
     /// Refuses to delete a zone that has VTEPs.

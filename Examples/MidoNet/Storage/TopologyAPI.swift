@@ -27,6 +27,18 @@ public struct TopologyAPI: Sendable {
         try await apply(.replace(firewall))
     }
 
+    /// Replaces a load balancer's members. Established connections keep theirs.
+    public func setMembers(of loadBalancer: String, to members: [Port.ID]) async throws {
+        try await change { transaction in
+            var balancer = try await transaction.get(NeutronLoadBalancer.self, loadBalancer)
+            balancer.members = Set(members).sorted()
+            for case let pool as Pool in try await balancer.translation(in: transaction) {
+                try await transaction.update(pool)
+            }
+            try await transaction.update(balancer)
+        }
+    }
+
     package func apply(_ neutron: NeutronChange) async throws {
         try await change { try await neutron.apply(in: $0) }
     }

@@ -10,6 +10,16 @@ public struct Statistics: Codable, Hashable, Sendable {
     public var ringUse: Double
     /// Of its host: where most are, others ask for more instances.
     public var freeCores: Int
+    /// Packets a second that found the ring full. This and the following are nil if a manager does not measure them.
+    public var dropped: Int?
+    /// The packets in the ring.
+    public var queueLength: Int?
+    /// The share of its time that the function was working, from 0 to 1.
+    public var busy: Double?
+    /// The packets that it has received since its start.
+    public var receivedTotal: Int?
+    /// The function's own counters.
+    public var counters: [String: Int]?
 
     public init(
         label: String = "", received: Int = 0, sent: Int = 0, ringUse: Double, freeCores: Int = 0
@@ -27,6 +37,11 @@ public struct Statistics: Codable, Hashable, Sendable {
         case sent = "TX"
         case ringUse = "RX Use"
         case freeCores = "Free Cores"
+        case dropped = "RX Drop"
+        case queueLength = "RX Queue"
+        case busy = "Busy"
+        case receivedTotal = "RX Total"
+        case counters = "Counters"
     }
 
     /// What a node holds before there is anything to tell: the ring's use alone.

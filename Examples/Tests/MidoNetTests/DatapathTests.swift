@@ -1,4 +1,5 @@
 import AviaryRecipes
+import Datapath
 import Testing
 
 @testable import MidoNet
@@ -108,6 +109,9 @@ struct DatapathTests {
     }
 
     @Test func `the topology cannot add a line to haproxy's configuration`() {
+        let peering = BGPPeering(
+            localAS: 1, peerAddress: "10.0.0.2; include x", peerAS: 2, announced: [])
+        #expect(throws: DatapathError.self) { try Bird.configuration(peering, at: "10.0.0.1") }
         let text = HAProxy.configuration(["10.0.0.2\nprogram x", "10.0.0.3"], checkPort: 80)
         #expect(!text.contains("program") && text.contains("server 1 10.0.0.3:80 check"))
     }

@@ -1,4 +1,4 @@
-"""MidoNet's lab, driven through a shell inside it."""
+"""The lab of MidoNet or openNetVM, driven through a shell inside it."""
 
 import os
 import shutil
@@ -17,17 +17,19 @@ END = "--- exit status "
                      "haproxy, redis-server, curl, ping or pgrep is not installed")
 class LabCase(unittest.TestCase):
     has_real_timeouts = True
+    system, logs = "MidoNet", "agent-*.log"
 
     @classmethod
     def setUpClass(cls):
+        programs = {"AVIARY": str(harness.BIN / "aviary"), cls.system.upper(): str(PROGRAM.with_name(cls.system))}
         cls.shell = subprocess.Popen(
-            [harness.ROOT / "Examples/MidoNet/lab", "run", "bash"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            text=True, env=os.environ | {"AVIARY": str(harness.BIN / "aviary"), "MIDONET": str(PROGRAM)})
+            [harness.ROOT / f"Examples/{cls.system}/lab", "run", "bash"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            text=True, env=os.environ | programs)
         cls.addClassCleanup(cls.shell.communicate)
         cls.addClassCleanup(cls.shell.kill)
 
     def tearDown(self):
-        print(self.attempt("tail -n 25 /run/lab/agent-*.log")[1])
+        print(self.attempt(f"tail -n 25 /run/lab/{self.logs}")[1])
 
     def attempt(self, command):
         print(f"{{ {command}\n}} < /dev/null 2>&1; printf '\\n{END}%d\\n' $?", file=self.shell.stdin, flush=True)
@@ -50,6 +52,23 @@ class LabCase(unittest.TestCase):
 
     def curl(self, machine, target):
         return self.sh(f"lab on {machine} curl -sS -m 30 {target}")
+
+    def download(self, client, server, address, faults):
+        """The client reads one part after each fault. A part is larger than all socket buffers together."""
+        self.sh(f"lab on {client} sh -c 'echo 4096 131072 1048576 > /proc/sys/net/ipv4/tcp_rmem'")
+        self.sh(f"cd /run/lab; head -c {8 * (len(faults) + 1)}M /dev/urandom > {server}/www/big")
+        self.sh(f"exec 4< <(lab on {client} curl -sS -m 280 {address}/big); head -c 8M <&4 > copy")
+        for fault in faults:
+            fault() if callable(fault) else self.sh(fault)
+            self.sh("head -c 8M <&4 >> copy")
+        self.assertEqual(self.sh(f"sha256sum < {server}/www/big"), self.sh("sha256sum < copy"))
+
+    def capture(self, namespace, device, options=""):
+        """Starts tcpdump, and returns the file with its text."""
+        file = f"/run/lab/capture-{namespace}-{device}"
+        self.sh(f"lab on {namespace} tcpdump -Z root -nl -i {device} {options} > {file} 2> {file}.errors &")
+        self.eventually(f"grep listening {file}.errors")
+        return file
 
     def python(self, namespace, code):
         return self.sh(f"lab on {namespace} python3 - << 'END'\nimport random, time\nfrom socket import *\n{code}\nEND")

@@ -99,16 +99,10 @@ def srvr(case, number):
 
 class Download(LabCase):
     def test_a_connection_survives_a_leader_kill_agent_restarts_and_a_migration(self):
-        """The client reads one part after each fault. A part is larger than all socket buffers together."""
         leader = next(number for number in (1, 2, 3) if "leader" in srvr(self, number))
         faults = [f"lab stop aviary h{leader} KILL", "lab stop agent h1 && lab start agent h1", "lab migrate app h2",
                   "lab stop agent h3 && lab start agent h3"] + FULL * ["lab stop agent h2 KILL && lab start agent h2"]
-        self.sh("lab on app sh -c 'echo 4096 131072 1048576 > /proc/sys/net/ipv4/tcp_rmem'")
-        self.sh(f"cd /run/lab; head -c {8 * (len(faults) + 1)}M /dev/urandom > outside/www/big")
-        self.sh("exec 4< <(lab on app curl -sS -m 280 198.51.100.7/big); head -c 8M <&4 > copy")
-        for fault in faults:
-            self.sh(f"{fault} && head -c 8M <&4 >> copy")
-        self.assertEqual(self.sh("sha256sum < outside/www/big"), self.sh("sha256sum < copy"))
+        self.download("app", "outside", "198.51.100.7", faults)
 
 
 class SingleProcessCase(LabCase):

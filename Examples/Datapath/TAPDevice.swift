@@ -2,19 +2,21 @@ import CDatapath
 import Dispatch
 import Glibc
 
-struct DatapathError: Error, CustomStringConvertible {
-    let description: String
+package struct DatapathError: Error, CustomStringConvertible {
+    package let description: String
+
+    package init(description: String) { self.description = description }
 
     /// Call right after the system call that has failed.
-    static func system(_ action: @autoclosure () -> String) -> DatapathError {
+    package static func system(_ action: @autoclosure () -> String) -> DatapathError {
         let reason = String(cString: strerror(errno))
         return DatapathError(description: "cannot \(action()): \(reason)")
     }
 }
 
 /// An open TAP device. It is closed with its last reference.
-final class TAPDevice: Sendable {
-    typealias Receiver = @Sendable (_ frames: [[UInt8]]) -> Void
+package final class TAPDevice: Sendable {
+    package typealias Receiver = @Sendable (_ frames: [[UInt8]]) -> Void
 
     private static let maximumFrameBytes = 1 << 16
     private static let maximumBatchFrames = 64
@@ -23,8 +25,8 @@ final class TAPDevice: Sendable {
     // Dispatch sources are thread-safe.
     private nonisolated(unsafe) let reader: any DispatchSourceRead
 
-    /// Attaches to a device that the host's administrator has created. The topology cannot create one.
-    static func attach(to name: String, receive: @escaping Receiver) throws -> TAPDevice {
+    /// Attaches to a device that the host's administrator has created.
+    package static func attach(to name: String, receive: @escaping Receiver) throws -> TAPDevice {
         guard if_nametoindex(name) != 0 else {
             throw DatapathError.system("find \(name.debugDescription)")
         }
@@ -35,7 +37,7 @@ final class TAPDevice: Sendable {
         return TAPDevice(descriptor, receive: receive)
     }
 
-    init(_ descriptor: Int32, receive: @escaping Receiver) {
+    package init(_ descriptor: Int32, receive: @escaping Receiver) {
         self.descriptor = descriptor
         reader = DispatchSource.makeReadSource(fileDescriptor: descriptor, queue: .global())
         reader.setEventHandler {
@@ -57,11 +59,14 @@ final class TAPDevice: Sendable {
     deinit { reader.cancel() }
 
     /// Nil if the device has been deleted, or moved to another network namespace.
-    var isUp: Bool? {
+    package var isUp: Bool? {
         let state = datapath_link_state(descriptor)
         return state < 0 ? nil : state == 1
     }
 
     /// A device that is down drops the frame.
-    func send(_ frame: [UInt8]) { _ = write(descriptor, frame, frame.count) }
+    ///
+    /// - Returns: whether the device has taken it.
+    @discardableResult
+    package func send(_ frame: [UInt8]) -> Bool { write(descriptor, frame, frame.count) >= 0 }
 }

@@ -1,6 +1,6 @@
 /// Big-endian fields and Internet checksums.
 extension [UInt8] {
-    subscript(word offset: Int) -> Int {
+    package subscript(word offset: Int) -> Int {
         get { Int(self[offset]) << 8 | Int(self[offset + 1]) }
         set {
             self[offset] = UInt8(truncatingIfNeeded: newValue >> 8)
@@ -8,12 +8,12 @@ extension [UInt8] {
         }
     }
 
-    func address(at offset: Int) -> String {
+    package func address(at offset: Int) -> String {
         "\(self[offset]).\(self[offset + 1]).\(self[offset + 2]).\(self[offset + 3])"
     }
 
     /// RFC 1071. It is 0 for a range that contains its correct checksum.
-    func checksum(of range: Range<Int>) -> Int {
+    package func checksum(of range: Range<Int>) -> Int {
         var sum = 0
         for index in range {
             sum += Int(self[index]) << ((index - range.lowerBound).isMultiple(of: 2) ? 8 : 0)
@@ -21,13 +21,13 @@ extension [UInt8] {
         return Self.complement(of: sum)
     }
 
-    mutating func setChecksum(at offset: Int, of range: Range<Int>) {
+    package mutating func setChecksum(at offset: Int, of range: Range<Int>) {
         self[word: offset] = 0
         self[word: offset] = checksum(of: range)
     }
 
     /// Changes a word, and updates the checksums at these offsets incrementally (RFC 1624).
-    mutating func replaceWord(at offset: Int, with value: Int, updating checksums: [Int]) {
+    package mutating func replaceWord(at offset: Int, with value: Int, updating checksums: [Int]) {
         let (old, new) = (self[word: offset], value & 0xffff)
         guard old != new else { return }
         for field in checksums {
