@@ -102,6 +102,7 @@ extension ConnectionTable {
             $0.unsent = report.unsentBytes
         }
         if report.unsentBytes > 0 { revokeGrant(of: slot) }
+        grantHugeReplies(&context)
         grantMemory(&context)
     }
 
@@ -116,13 +117,17 @@ extension ConnectionTable {
             favorsNewestFrame.toggle()
             grant(waiter, &context)
         }
+        while !replyWaiters.isEmpty, !isShortOfMemory {
+            grant(replyWaiters.removeFirst(), &context)
+        }
+    }
+
+    /// Must not be called during a turn, whose reply only counts once the driver has reported it.
+    private mutating func grantHugeReplies(_ context: inout StepContext) {
         while let first = hugeReplyWaiters.first,
             !isWaiting(first) || !lacksRoom(for: self[first.id.slot].flow.demand, &context)
         {
             grant(hugeReplyWaiters.removeFirst(), &context)
-        }
-        while !replyWaiters.isEmpty, !isShortOfMemory {
-            grant(replyWaiters.removeFirst(), &context)
         }
     }
 
@@ -186,6 +191,7 @@ extension ConnectionTable {
                 listAgain(slot, &context)
             }
         }
+        grantHugeReplies(&context)
         grantMemory(&context)
         grantFromReserve(&context)
         if !(stalled.isEmpty && frameWaiters.isEmpty && replyWaiters.isEmpty
