@@ -35,7 +35,7 @@
             /// A single file with the certificates and any key, or `NAME.crt` with its key in
             /// `NAME.key`.
             ///
-            /// - Parameter passwordFile: a file containing the password, which takes precedence
+            /// - `passwordFile`: a file containing the password, which takes precedence
             ///   over `password`.
             public static func file(
                 _ path: String, password: String? = nil, passwordFile: String? = nil

@@ -18,7 +18,7 @@ public struct DoubleBarrier: Sendable {
 
     private static let readyName = "ready"
 
-    /// - Parameter count: the number of members that must be present.
+    /// - `count`: the number of members that must be present.
     public init(_ zk: ZooKeeper, at path: Path, count: Int) {
         self.zk = zk
         self.path = path
@@ -36,7 +36,7 @@ public struct DoubleBarrier: Sendable {
     /// A member that arrives while others are inside enters at once. To repeat a barrier whose
     /// members can fail, use ``run(round:timeout:_:)``.
     ///
-    /// - Parameter timeout: the limit for entering.
+    /// - `timeout`: the limit for entering.
     /// - Throws: ``RecipeError/timedOut`` if there were not enough members in time, the client's
     ///   error, or the error of `body`.
     public func run<Result: Sendable>(

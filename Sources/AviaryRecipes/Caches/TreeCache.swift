@@ -56,7 +56,7 @@ public final class TreeCache: Sendable {
 
     /// Loads the cache, then runs `body`.
     ///
-    /// - Parameter unreadable: what to do about unreadable nodes below the root during the first
+    /// - `unreadable`: what to do about unreadable nodes below the root during the first
     ///   load. Afterwards they are always skipped.
     public static func withCache<Result>(
         _ zk: ZooKeeper, of root: Path, extent: CacheExtent = .tree, unreadable: UnreadableNodes,

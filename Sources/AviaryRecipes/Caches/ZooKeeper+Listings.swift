@@ -15,7 +15,7 @@ extension ZooKeeper {
     /// child is unreadable, or if the reply would exceed 32 MiB. They are also read one by one if
     /// the session holds a lock, and its link is so slow that one long reply could cost it that lock.
     ///
-    /// - Parameter whenUnreadable: whether a child whose ACL denies the read is an error or is left out.
+    /// - `whenUnreadable`: whether a child whose ACL denies the read is an error or is left out.
     public func getChildrenWithData(
         _ path: Path, whenUnreadable: UnreadableNodes = .fail
     ) async throws(ClientError) -> [CachedNode] {

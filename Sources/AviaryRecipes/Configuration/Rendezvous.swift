@@ -11,7 +11,7 @@ public struct Rendezvous<Info: Sendable>: Sendable {
     private let zk: ZooKeeper
     private let codec: Codec<Info>
 
-    /// - Parameter codec: must never encode information as empty data.
+    /// - `codec`: must never encode information as empty data.
     public init(_ zk: ZooKeeper, at path: Path, codec: Codec<Info>) {
         self.zk = zk
         self.path = path

@@ -10,7 +10,7 @@ public final class IDBlocks: Sendable {
     private let size: Int64
     private let block = Mutex<Range<Int64>>(0..<0)
 
-    /// - Parameter size: how many numbers a block holds.
+    /// - `size`: how many numbers a block holds.
     public init(_ counter: SharedCounter, size: Int64 = 1000) {
         precondition(size > 0, "a block has at least one id")
         self.counter = counter

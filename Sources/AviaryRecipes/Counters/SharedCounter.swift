@@ -22,7 +22,7 @@ public struct SharedCounter: Sendable {
     private let encoding: Encoding
     private let seed: Int64
 
-    /// - Parameter seed: the value of a counter that has not been used yet.
+    /// - `seed`: the value of a counter that has not been used yet.
     public init(_ zk: ZooKeeper, at path: Path, encoding: Encoding = .int64, seed: Int64 = 0) {
         self.zk = zk
         self.path = path

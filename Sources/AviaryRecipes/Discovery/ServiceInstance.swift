@@ -34,7 +34,7 @@ public struct ServiceInstance: Hashable, Identifiable, Sendable {
     /// Whether providers return this instance.
     public var isEnabled = true
 
-    /// - Parameter id: nil generates a new id.
+    /// - `id`: nil generates a new id.
     public init(
         _ name: String, id: String? = nil, address: String? = nil, port: Int32? = nil,
         sslPort: Int32? = nil, payload: JSON? = nil

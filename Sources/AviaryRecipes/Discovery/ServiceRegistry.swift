@@ -25,7 +25,7 @@ public struct ServiceRegistry: Sendable {
 
     /// Registers an instance while `body` runs and the session is alive.
     ///
-    /// - Parameter body: is cancelled when the session ends; start again with a new session.
+    /// - `body`: is cancelled when the session ends; start again with a new session.
     /// - Throws: ``RecipeError/nameTaken(_:)``; `.invalidArgument` for an instance that is not
     ///   ``ServiceInstance/Kind/dynamic``; the client's error, or the error of `body`.
     public func withInstance<Result: Sendable>(
@@ -115,7 +115,7 @@ public struct ServiceRegistry: Sendable {
 
     /// Watches a service while `body` runs, and returns its instances from memory.
     ///
-    /// - Parameter body: continues with the last known instances if the session ends.
+    /// - `body`: continues with the last known instances if the session ends.
     public func withProvider<Result>(
         of name: String, _ body: (ServiceProvider) async throws -> Result
     ) async throws -> Result {

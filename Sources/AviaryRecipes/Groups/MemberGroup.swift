@@ -65,7 +65,7 @@ public struct MemberGroup: Sendable {
 
     /// Joins, runs `body`, and leaves, with or without an exclusive claim to the id.
     ///
-    /// - Parameter isExclusive: pass false if the member only announces itself. `body` then keeps
+    /// - `isExclusive`: pass false if the member only announces itself. `body` then keeps
     ///   running through an outage, until the client learns that its session has expired. By then
     ///   another process may have joined under the same id.
     public func withMembership<Result: Sendable>(

@@ -34,10 +34,9 @@ public final class PersistentNode: Sendable {
 
     /// Creates the node, runs `body`, and deletes the node, even in a cancelled task.
     ///
-    /// - Parameters:
-    ///   - isSequential: the server appends a number to the path, which the node keeps when it is
-    ///     created again.
-    ///   - body: is cancelled when the session ends or another session has taken the name.
+    /// - `isSequential`: the server appends a number to the path, which the node keeps when it is
+    ///   created again.
+    /// - `body`: is cancelled when the session ends or another session has taken the name.
     /// - Throws: ``RecipeError/nameTaken(_:)``, the client's error, or the error of `body`.
     public static func withNode<Result: Sendable>(
         _ zk: ZooKeeper, at path: Path, _ data: [UInt8] = [], acl: [ACL] = ACL.clientDefault,

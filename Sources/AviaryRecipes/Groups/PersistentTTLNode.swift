@@ -11,7 +11,7 @@ public struct PersistentTTLNode: Sendable {
     private let zk: ZooKeeper
     private let ttl: Duration
 
-    /// - Parameter ttl: how long the node remains after its owner has stopped. By default, the
+    /// - `ttl`: how long the node remains after its owner has stopped. By default, the
     ///   server checks for expired nodes every minute.
     public init(_ zk: ZooKeeper, at path: Path, ttl: Duration) {
         self.zk = zk

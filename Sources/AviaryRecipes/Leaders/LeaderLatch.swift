@@ -27,7 +27,7 @@ public struct LeaderLatch: Sendable {
     public var path: Path { queue.path }
     private let queue: LockQueue
 
-    /// - Parameter id: the description of this process that other participants see, such as its
+    /// - `id`: the description of this process that other participants see, such as its
     ///   address; nil uses ``LockOptions/data``.
     public init(
         _ zk: ZooKeeper, at path: Path, id: String? = nil, layout: Layout = .latch,

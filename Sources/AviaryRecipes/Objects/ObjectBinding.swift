@@ -13,9 +13,8 @@ public struct ObjectBinding: Sendable {
 
     let sides: [Side]
 
-    /// - Parameters:
-    ///   - leftDeletion: the action to take when the left object is deleted.
-    ///   - rightDeletion: the action to take when the right object is deleted.
+    /// - `leftDeletion`: the action to take when the left object is deleted.
+    /// - `rightDeletion`: the action to take when the right object is deleted.
     public init<
         Left: StoredObject, LeftMember: References & Sendable,
         Right: StoredObject, RightMember: References & Sendable

@@ -99,7 +99,7 @@ public struct ObjectStore: Sendable {
     /// Runs `body`, then applies all its changes in one transaction, or none. If other clients have
     /// meanwhile changed an object that `body` read or wrote, `body` runs again after a backoff.
     ///
-    /// - Parameter body: must make its changes only through the transaction that it receives.
+    /// - `body`: must make its changes only through the transaction that it receives.
     /// - Throws: ``ObjectStoreError``; ``RecipeError/outcomeUnknown(_:)`` if the commit may have been
     ///   applied without a reply; the client's error, or the error of `body`.
     public func transaction<Result>(

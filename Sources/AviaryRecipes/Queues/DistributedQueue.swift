@@ -33,7 +33,7 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
 
     /// Adds an item at the end of the queue, or after the other items with the same priority.
     ///
-    /// - Parameter priority: items with the lowest value are taken first. Either all items of a
+    /// - `priority`: items with the lowest value are taken first. Either all items of a
     ///   queue must have a priority, or none.
     public func put(_ item: Item, priority: Int32? = nil) async throws {
         let data = layout.frame([try codec.encode(item)])

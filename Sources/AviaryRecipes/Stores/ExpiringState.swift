@@ -13,7 +13,7 @@ public struct ExpiringState: Sendable {
     private let zk: ZooKeeper
     private let ttl: Duration
 
-    /// - Parameter ttl: how long a value remains readable after it was stored.
+    /// - `ttl`: how long a value remains readable after it was stored.
     public init(_ zk: ZooKeeper, at root: Path, ttl: Duration) {
         self.zk = zk
         self.root = root

@@ -5,11 +5,10 @@ extension OwnedState {
     /// state as reported by the host that the port is bound to. State from a previous owner is
     /// ignored.
     ///
-    /// - Parameters:
-    ///   - key: a key with a single value.
-    ///   - binding: the node that names the namespace. If this node does not exist, there is no
-    ///     state.
-    ///   - namespace: derives the namespace from the node's text; nil for none.
+    /// - `key`: a key with a single value.
+    /// - `binding`: the node that names the namespace. If this node does not exist, there is no
+    ///   state.
+    /// - `namespace`: derives the namespace from the node's text; nil for none.
     public func updates(
         _ key: StateKey, of type: String, _ id: String, boundBy binding: Path,
         namespace: @escaping @Sendable (String) -> String? = { $0 }

@@ -33,10 +33,9 @@ public struct OwnedState: Sendable {
     private let failFast: ZooKeeper?
     private let objects: Path?
 
-    /// - Parameters:
-    ///   - failFast: another session, with a short timeout, for fail-fast keys.
-    ///   - objects: the parent of the objects (`<objects>/<type>/<id>`). If given, setting the
-    ///     state of an object that does not exist fails; nil disables this check.
+    /// - `failFast`: another session, with a short timeout, for fail-fast keys.
+    /// - `objects`: the parent of the objects (`<objects>/<type>/<id>`). If given, setting the
+    ///   state of an object that does not exist fails; nil disables this check.
     public init(
         _ zk: ZooKeeper, at root: Path, namespace: String, failFast: ZooKeeper? = nil,
         objects: Path? = nil
@@ -114,7 +113,7 @@ public struct OwnedState: Sendable {
 
     /// Removes the state that this session has set, if there is any.
     ///
-    /// - Parameter value: the value to remove, for a key with several values.
+    /// - `value`: the value to remove, for a key with several values.
     /// - Throws: ``RecipeError/nameTaken(_:)`` if another session has set it, or the client's
     ///   error.
     public func remove(

@@ -7,7 +7,7 @@ extension PersistentNode {
     /// The node disappears with the session, so its existence already shows that the status is
     /// current, and an unchanged status costs nothing.
     ///
-    /// - Parameter read: returns the status; called immediately, then once per period.
+    /// - `read`: returns the status; called immediately, then once per period.
     public func publish(
         every period: Duration = .seconds(5), _ read: () async throws -> String
     ) async throws {

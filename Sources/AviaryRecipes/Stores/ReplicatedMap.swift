@@ -170,7 +170,7 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
     /// Removes an entry that this process has learned. An older value from another process may
     /// become visible.
     ///
-    /// - Parameter value: removes the entry only if it has this value; nil matches any value.
+    /// - `value`: removes the entry only if it has this value; nil matches any value.
     /// - Returns: the removed value; nil if the entry does not belong to this process.
     @discardableResult
     public func remove(_ key: Key, ifValue value: Value? = nil) async throws(ClientError) -> Value?

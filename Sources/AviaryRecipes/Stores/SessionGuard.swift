@@ -21,7 +21,7 @@ public struct SessionGuard: Sendable {
     private let zk: ZooKeeper
     private let grace: Duration?
 
-    /// - Parameter grace: the longest time without a connection; nil for the session timeout.
+    /// - `grace`: the longest time without a connection; nil for the session timeout.
     public init(_ zk: ZooKeeper, grace: Duration? = nil) {
         self.zk = zk
         self.grace = grace

@@ -32,7 +32,7 @@ extension ZooKeeper {
     /// Creates an empty node and its parents. If the node already exists, no write is sent. Retries
     /// after a lost reply.
     ///
-    /// - Parameter kind: the kind of all nodes that are created.
+    /// - `kind`: the kind of all nodes that are created.
     public func ensurePath(_ path: Path, as kind: Parents = .persistent) async throws(ClientError) {
         if try await stats(of: [path])[0] == nil { try await make(path, kind) }
     }
