@@ -26,7 +26,6 @@ let package = Package(
         .testTarget(
             name: "TraitTests",
             dependencies: [
-                .product(name: "AviaryClient", package: aviary, moduleAliases: aliases),
                 .product(name: "AviaryRecipes", package: aviary, moduleAliases: aliases),
                 .product(name: "MetricsTestKit", package: "swift-metrics"),
                 .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
