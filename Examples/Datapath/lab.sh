@@ -29,6 +29,7 @@ launch() {
     ! is_running "$1-$2" || fail "$1 is running on $2"
     setsid ip netns exec "${@:2}" < /dev/null >> "$state/$1-$2.log" 2>&1 &
     echo $! > "$state/$1-$2.pid"
+    disown
 }
 
 serve_web() { launch web "$1" env -C "$state/$1/www" python3 "$state/web.py"; }

@@ -21,13 +21,15 @@ struct ClusterView {
             var screen = Screen()
             var view = ClusterView(zk, hosts)
             while true {
-                if let lines = try await view.linesIfConnected() { screen.show(lines) }
+                screen.show(
+                    try await view.linesIfConnected() ?? ["waiting for ZooKeeper"] + view.counts)
                 try await Task.sleep(for: .seconds(1))
             }
         }
     }
 
     private mutating func linesIfConnected() async throws -> [String]? {
+        guard zk.state.isConnected else { return nil }
         do {
             return try await lines()
         } catch let error as ClientError where error.code == .connectionLost {
@@ -48,12 +50,16 @@ struct ClusterView {
         zxids = zxids.suffix(10) + [zk.lastZxid]
         let writes = zxids[zxids.count - 1].rawValue - zxids[0].rawValue
         lines.append("writes in the last \(zxids.count - 1) s: \(writes)")
+        return lines + counts + skipped.map { "skipped, cannot be read: \($0)" }
+    }
+
+    private var counts: [String] {
         var packets = Host.Packets()
         for host in hosts { packets.add(host.packets) }
-        lines.append("packets: \(packets)")
-        lines.append("received from other hosts: \(packets.received)")
-        lines.append("malformed frames: \(packets.malformed)")
-        return lines + skipped.map { "skipped, cannot be read: \($0)" }
+        return [
+            "packets: \(packets)", "received from other hosts: \(packets.received)",
+            "malformed frames: \(packets.malformed)",
+        ]
     }
 
     /// How many instances there are of each, and how busy they are.
