@@ -112,7 +112,8 @@ package struct AdminServer: AdminService {
                 let limits = AdminLimits(
                     timeout: .milliseconds(Int64(admin.idleMilliseconds)), worker: worker)
                 return ListeningSockets.open(
-                    [endpoint], with: bootstrap(on: loop, limits, routes, tls), on: loop)
+                    [endpoint], onlyIPv4: routes.monitor.settings.listensOnIPv4Only,
+                    with: bootstrap(on: loop, limits, routes, tls), on: loop)
             }.get()
             let port = sockets.channels.first?.localAddress?.port ?? port
             let place = PeerAddress.Endpoint(host, port)

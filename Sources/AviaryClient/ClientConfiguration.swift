@@ -105,6 +105,10 @@ public struct SASLCredential: Hashable, Sendable {
     public var password: String
     /// Whether the session goes on without a login if the server has no SASL.
     package var isOptional = false
+    /// Whether a new session also goes on without it if the server refuses it.
+    package var isTentative = false
+    /// Where a command found the login, for the error.
+    package var origin: String?
 
     public init(user: String, password: String) {
         self.user = user

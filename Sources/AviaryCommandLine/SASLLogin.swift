@@ -34,6 +34,10 @@ extension SASLCredential {
                 "the SASL user needs --sasl-password-file, or AVIARY_SASL_PASSWORD")
         }
         self.init(user: user, password: password)
+        let isPadded = [password.first, password.last].contains { $0?.isWhitespace == true }
+        origin =
+            (passwordFile ?? "AVIARY_SASL_PASSWORD")
+            + (isPadded ? ", whose password begins or ends with a space" : "")
     }
 
     /// From the client's section of the JAAS file that these Java properties name.
@@ -53,6 +57,7 @@ extension SASLCredential {
             }
             guard values.count == 2 else { return nil }
             self.init(user: values[0], password: values[1])
+            origin = "section \(section) of \(file)"
         } catch {
             writeToStandardError("aviary: \(error); continuing without it\n")
             return nil
@@ -65,7 +70,19 @@ extension SASLCredential {
             Environment[setting: "\(name)_FILE"].flatMap { try? line(of: $0) }
                 ?? Environment[setting: name]
         }
-        return values.count == 2 ? SASLCredential(user: values[0], password: values[1]) : nil
+        guard values.count == 2 else { return nil }
+        var login = SASLCredential(user: values[0], password: values[1])
+        login.origin = "ZOO_CLIENT_USER"
+        return login
+    }
+
+    /// From the JAAS file of Kafka's tools. Scripts written for 0.5.0 may have an outdated one.
+    static func ofKafka() -> SASLCredential? {
+        let properties = KerberosLogin.properties(from: ["KAFKA_OPTS"])
+        if properties["zookeeper.sasl.client"]?.lowercased() == "false" { return nil }
+        var login = SASLCredential(jaasOf: properties)
+        login?.isTentative = true
+        return login
     }
 
     private static func line(of file: String) throws -> String {

@@ -56,7 +56,7 @@ package struct SASLOptions: ParsableArguments {
         let properties = KerberosLogin.properties(from: [ClientProperties.variable])
         if let kerberos = try credential(properties) { return SASLLogin(kerberos: kerberos) }
         if properties["zookeeper.sasl.client"]?.lowercased() == "false" { return SASLLogin() }
-        var inherited = SASLCredential(jaasOf: properties) ?? SASLCredential.ofImage()
+        var inherited = SASLCredential(jaasOf: properties) ?? .ofImage() ?? .ofKafka()
         // These sources may be meant for another ensemble.
         inherited?.isOptional = true
         return SASLLogin(password: inherited)

@@ -49,15 +49,6 @@ package struct ConfigurationWarning: Sendable, Hashable, CustomStringConvertible
 }
 
 extension ConfigurationWarning {
-    /// For an error that must not stop a server after an upgrade.
-    package init(tolerating error: ConfigurationError) {
-        self.init(
-            file: error.file, line: error.line, key: "SECURITY SETTINGS MAY BE MISSING:",
-            message:
-                "\(error.reason). The server starts only because Aviary has served this data before",
-            isAdvisory: true)
-    }
-
     package init(adviceOn key: String, in file: String, _ message: String) {
         self.init(file: file, line: nil, key: key, message: message, isAdvisory: true)
     }

@@ -99,7 +99,7 @@ extension ConfigurationKey {
 
     /// Whether this is a security key: ignoring it could grant unauthorized access. `skipACL` is
     /// not one, because ignoring it only makes the server stricter.
-    static func protects(_ key: String) -> Bool {
+    package static func protects(_ key: String) -> Bool {
         let name = named(canonicalName(of: key))?.name ?? ""
         return name != "skipACL" && protective.contains(name)
     }
@@ -137,6 +137,9 @@ extension ConfigurationKey {
         let name = canonicalName(of: name).lowercased()
         return byName.keys.first { $0.lowercased() == name }
     }
+
+    /// Whether no release of Apache's server has this key.
+    package var isOwn: Bool { note?.contains("Aviary's own") == true }
 
     package var setting: Setting? {
         if case .setting(let setting) = use { setting } else { nil }

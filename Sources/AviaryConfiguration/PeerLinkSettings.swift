@@ -16,6 +16,7 @@ package struct PeerLinkSettings: Hashable, Sendable {
     /// Listens on every address of the machine, not only on the member's own
     /// (`quorumListenOnAllIPs`).
     package var listensOnAllAddresses = false
+    package var listensOnIPv4Only = false
     /// Advertises all addresses, in a form that servers before 3.6 reject (`multiAddress.enabled`).
     package var sendsAllAddresses = false
     /// The maximum size of a packet's data, derived from `jute.maxbuffer`.

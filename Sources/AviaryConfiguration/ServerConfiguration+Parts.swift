@@ -63,6 +63,7 @@ extension ServerConfiguration {
         settings.initTime = .milliseconds(tick * quorum.initLimit)
         settings.maximumPacketLength = max(
             QuorumPacketDecoder.defaultMaximumLength, 2 * core.maximumFrameLength)
+        settings.listensOnIPv4Only = listensOnIPv4Only
         settings.extendedTypes = core.extendedTypes
         return settings
     }

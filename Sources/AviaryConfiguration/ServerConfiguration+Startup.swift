@@ -12,16 +12,6 @@ extension ServerConfiguration {
     /// Source: FileTxnSnapLog.restore, ZooKeeper 3.9.5.
     package var initializeFile: String { "\(dataLogDir)/\(Recovery.initializeFile)" }
 
-    /// Whether Aviary has served this data. A standalone server leaves no file of its own, but it
-    /// allocates the space that it reserves in a log, where Apache leaves a hole.
-    package var wasServedByAviary: Bool {
-        if Files.exists("\(snapshotDirectory)/member") { return true }
-        guard let newest = try? LogFile.names(in: PosixFiles(reading: logDirectory)).last,
-            let log = try? Files.status(of: "\(logDirectory)/\(newest)")
-        else { return false }
-        return log.allocatedBytes >= log.size
-    }
-
     package func recoverySettings() -> Recovery.Settings {
         var settings = Recovery.Settings(hashSeed: .random(in: 1...UInt64.max))
         settings.clock = { Clock.now.monotonicMilliseconds }

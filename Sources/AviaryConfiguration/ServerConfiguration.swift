@@ -35,6 +35,10 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var bootstrap = BootstrapPolicy.Settings()
     /// Whether to create a missing data directory.
     package var dataDirAutocreate = true
+    package var requiresData = false
+    package var acceptsUnresolvedFlags = false
+    /// Whether unresolved flags are tolerated only because of `PriorService.guessed`.
+    package var startsOnGuess = false
 
     // MARK: Clients
 
@@ -44,6 +48,8 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var clientPort: Int
     /// A host name or address; nil means all interfaces.
     package var clientPortAddress: String?
+    /// Applies to every port.
+    package var listensOnIPv4Only = false
     /// The path of a Unix socket for clients on this machine; nil for none.
     package var clientSocket: String?
     /// Values below 1 select the default of 8192.

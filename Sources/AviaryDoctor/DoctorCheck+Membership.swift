@@ -78,7 +78,8 @@ extension DoctorCheck {
 
     private static let adviceWithoutExplanation =
         "A quorum of voters must run and reach each other on the election port. Check their logs, "
-        + "myid files and host names. Aviary's /readyz says whether its disk or data is the cause. "
+        + "myid files and host names: aviary config check finds a member that listens only on loopback. "
+        + "Aviary's /readyz says whether its disk or data is the cause. "
         + "After a restore or a lost disk, see \"A member that does not join\" in operate.md. "
         + "If a majority is lost for good, see aviary data recover-quorum --help."
 

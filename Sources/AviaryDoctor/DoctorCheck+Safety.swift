@@ -4,7 +4,8 @@ import Zab
 /// Checks of access control, versions and certificates.
 extension DoctorCheck {
     static let safety = [
-        openRoot, openToAll, openAdminPort, lockedOut, versions, certificates, revocations,
+        openRoot, openToAll, openAdminPort, unresolvedFlags, lockedOut, versions, certificates,
+        revocations,
     ]
 
     private static let logInRemedy =
@@ -55,6 +56,16 @@ extension DoctorCheck {
             .serious,
             "A client on another host can add itself to the ACL of /, and then read all data on the admin port of \(member.name).",
             "Set administrators in zoo.cfg, and reload. With an empty value, only superusers are administrators."
+        )
+    }
+
+    private static let unresolvedFlags = DoctorCheck.ofValues("unresolved-flags") { member, _ in
+        guard member.now.value("flags_unconfirmed") == 1 else { return nil }
+        return (
+            .serious,
+            "\(member.name) skips JVM flags that it cannot resolve, so it may admit clients that Apache refused.",
+            "aviary config check names the line. Write its settings into zoo.cfg and remove it, or set "
+                + "acceptUnresolvedFlags=true if it has none. Then restart."
         )
     }
 

@@ -7,6 +7,7 @@ import AviaryText
 import AviaryWire
 package import Logging
 import NIOCore
+import NIOPosix
 
 /// A running server, which has recovered its data and opened its ports.
 package struct Server: Sendable {
@@ -35,25 +36,25 @@ package struct Server: Sendable {
         let loopCount = configuration.clientLoopCount(processors: Processors.usable)
         Memory.tune(loops: loopCount)
         var configuration = configuration
-        var authentication = try authentication(configuration) { logger.warning("\($0)") }
-        var tls = try ClientPortTLS(configuration, logger)
-        let memberTLS = try MemberTLS(configuration, tls, logger)
-        let memberSASL = try MemberSASL(configuration)
+        var inputs = try StartupInputs(configuration, logger)
         let auditLog = try AuditLog(configuration, logger)
         let data = try await recover(configuration, logger)
         for note in data.notes { logger.warning("recovery", metadata: ["note": "\(note)"]) }
         let replayed = data.replayed
         configuration.adopt(data.membership)
-        if tls == nil, configuration.encryption.isUsedByClients {
+        if inputs.tls == nil, configuration.encryption.isUsedByClients {
             // Set up TLS now: only the stored dynamic configuration names the secure port.
-            authentication = try Self.authentication(configuration) { logger.warning("\($0)") }
-            tls = try ClientPortTLS(configuration, logger)
+            inputs = try StartupInputs(configuration, logger)
+        }
+        let (tls, memberTLS, memberSASL) = (inputs.tls, inputs.memberTLS, inputs.memberSASL)
+        NIOThreadPool.singleton.submit { [configuration] _ in
+            if let warning = configuration.loopbackWarning() { logger.warning("\(warning)") }
         }
         let loops = try ServerLoops(clientCount: loopCount)
         let core = ServerCore(
             settings: configuration.settingsForThisMachine,
             tree: data.tree,
-            authentication: authentication,
+            authentication: inputs.authentication,
             topology: configuration.topology(recovered: data.recovered),
             storedSupporters: data.supporters, randomSeed: .random(in: 1...UInt64.max),
             at: Clock.now)
@@ -96,28 +97,6 @@ package struct Server: Sendable {
         }
     }
 
-    /// Reads the JAAS file, its keytabs and the users' file as startup would. Writes nothing, and
-    /// does not contact the KDC.
-    package static func checkLogins(
-        _ configuration: ServerConfiguration, warn: (String) -> Void = { _ in }
-    ) throws(LaunchError) {
-        _ = try authentication(configuration, warn: warn)
-        _ = try MemberSASL(configuration)
-    }
-
-    private static func authentication(
-        _ configuration: ServerConfiguration, warn: (String) -> Void
-    ) throws(LaunchError) -> Authentication {
-        do throws(ConfigurationError) {
-            return try Authentication(
-                configuration.security, certificates: configuration.takesCertificates,
-                membersUseJAAS: configuration.encryption.memberSASL.isEnabled,
-                kerberos: try ClientKerberos.logins(configuration), warn: warn)
-        } catch {
-            throw LaunchError(message: error.description, exitCode: 2)
-        }
-    }
-
     private static func recover(
         _ configuration: ServerConfiguration, _ logger: Logger
     ) async throws(LaunchError) -> sending DataDirectory {
@@ -130,8 +109,7 @@ package struct Server: Sendable {
                         after: error)
                     if !Task.isCancelled { continue }
                 }
-                let hint = configuration.inspection(after: error).map { "; inspect it with: \($0)" }
-                throw LaunchError(message: error.message + (hint ?? ""), exitCode: 1)
+                throw configuration.launchError(error)
             }
         }
     }
@@ -250,9 +228,14 @@ extension ServerConfiguration {
             secureClientPort: encryption.secureClientPort < 0 ? nil : encryption.secureClientPort)
     }
 
+    func launchError(_ error: StorageError) -> LaunchError {
+        let hint = inspection(after: error).map { "; inspect it with: \($0)" }
+        return LaunchError(message: error.message + (hint ?? ""), exitCode: 1)
+    }
+
     /// A command for inspecting the data after this error; nil unless the error is caused by
     /// corrupt or missing data.
-    fileprivate func inspection(after error: StorageError) -> String? {
+    private func inspection(after error: StorageError) -> String? {
         guard error.code == .corrupt || error.code == .missing else { return nil }
         if let file = error.file, file.hasPrefix("log.") {
             return "aviary log --verify " + Words.forShell("\(logDirectory)/\(file)")

@@ -10,6 +10,10 @@ package enum Environment {
         unsafe getpwuid(getuid()).map { unsafe String(cString: $0.pointee.pw_name) }
     }
 
+    package static func ids(ofUser name: String) -> (user: UInt32, group: UInt32)? {
+        unsafe getpwnam(name).map { unsafe ($0.pointee.pw_uid, $0.pointee.pw_gid) }
+    }
+
     /// The host name, operating system and architecture, as uname(2) reports them.
     package static var machine:
         (host: String, system: String, release: String, architecture: String)

@@ -17,7 +17,9 @@ package struct SASLInitiator: Sendable {
 
     /// Returns nil if the configuration has no SASL login.
     package init?(_ configuration: ClientConfiguration) {
-        guard configuration.sasl != nil || configuration.kerberos != nil else { return nil }
+        guard configuration.sasl?.isTentative == false || configuration.kerberos != nil else {
+            return nil
+        }
         self.configuration = configuration
         tickets = configuration.kerberos.map { KerberosTickets.shared($0.source) }
     }

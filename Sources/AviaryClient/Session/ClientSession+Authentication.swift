@@ -36,7 +36,7 @@ extension ClientSession {
             header.error == 0 && token == nil && settings.configuration.sasl?.isOptional == true
         guard let step = isSkipped ? .done : token.flatMap({ sasl?.step($0) })
         else {
-            end(.authenticationFailed)
+            failSASL(at: now)
             return
         }
         switch step {
@@ -44,7 +44,17 @@ extension ClientSession {
         case .done:
             sasl = nil
             becomeConnected(sameSession: wasSameSession, at: now)
-        case .refused: end(.authenticationFailed)
+        case .refused: failSASL(at: now)
         }
+    }
+
+    private mutating func failSASL(at now: NIODeadline) {
+        let login = settings.configuration.sasl
+        guard login?.isTentative == true, !hasBeenConnected else {
+            return end(
+                .authenticationFailed, detail: login?.origin.map { "the SASL login is from \($0)" })
+        }
+        (settings.configuration.sasl, isKnownToQuorum) = (nil, false)
+        lose(.closed, at: now)
     }
 }

@@ -27,7 +27,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
         case ended(ClientError.Code)
     }
 
-    let settings: SessionSettings
+    var settings: SessionSettings
     let decoder: FrameDecoder
     var random: SeededGenerator
     var hosts: HostList

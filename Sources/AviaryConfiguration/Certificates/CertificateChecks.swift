@@ -41,13 +41,28 @@ package struct CertificateChecks: Sendable {
     }
 
     package func findings(of context: TLSContext) -> [TLSFinding] {
-        let asksForCertificates = context.settings.clientCertificate != .none
-        let own = context.checkOwnCertificates(
-            as: isQuorum && asksForCertificates ? [.server, .client] : [.server], names: names,
-            areEqual: isQuorum)
-        if isQuorum { return own + exposure(of: context) }
-        guard asksForCertificates, context.settings.trustStore == nil else { return own }
-        return own + [
+        ownCertificates(of: context)
+            + (isQuorum ? exposure(of: context) : missingTrust(in: context))
+    }
+
+    /// The findings about rules that are stricter than Apache's.
+    func obstacles(in context: TLSContext) -> [TLSFinding] {
+        isQuorum
+            ? ownCertificates(of: context).filter { $0.weight == .wrong }
+            : missingTrust(in: context)
+    }
+
+    private func ownCertificates(of context: TLSContext) -> [TLSFinding] {
+        let isClientToo = isQuorum && context.settings.clientCertificate != .none
+        return context.checkOwnCertificates(
+            as: isClientToo ? [.server, .client] : [.server], names: names, areEqual: isQuorum)
+    }
+
+    private func missingTrust(in context: TLSContext) -> [TLSFinding] {
+        guard context.settings.clientCertificate != .none, context.settings.trustStore == nil else {
+            return []
+        }
+        return [
             TLSFinding(
                 .wrong,
                 "every client certificate is refused, because \(side.prefix)trustStore.location is not set; name "

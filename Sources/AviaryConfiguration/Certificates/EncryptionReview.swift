@@ -15,6 +15,8 @@ package struct EncryptionReview: Sendable {
     }
 
     package private(set) var findings: [Finding] = []
+    /// The problems that would keep out members or clients whom Apache's server may admit.
+    package private(set) var obstacles: [Finding] = []
     private let configuration: ServerConfiguration
     /// The keys that the file or the environment sets.
     private let keys: Set<String>
@@ -22,7 +24,7 @@ package struct EncryptionReview: Sendable {
     /// Reads the files that the configuration names.
     ///
     /// - Parameter keys: the keys that are set.
-    package init(_ configuration: ServerConfiguration, keys: Set<String>) {
+    package init(_ configuration: ServerConfiguration, keys: Set<String> = []) {
         self.configuration = configuration
         self.keys = keys
         let clients = review(.clients)
@@ -31,6 +33,8 @@ package struct EncryptionReview: Sendable {
         addPorts()
         addIdentities()
     }
+
+    package var problems: [String] { findings.filter { $0.weight == .wrong }.map(\.text) }
 
     private mutating func add(_ side: TLSSide, _ weight: TLSFinding.Weight, _ text: String) {
         findings.append(Finding(side: side, finding: TLSFinding(weight, text)))
@@ -69,9 +73,11 @@ package struct EncryptionReview: Sendable {
             let hosts = own.hosts.hostList
             add(side, .right, "\(file.path): \(own.name), for \(hosts); expires \(own.lastDay)")
         }
-        let all =
-            CertificateChecks(configuration, side, clients: clients).findings(of: context)
-            + context.remarks
+        let checks = CertificateChecks(configuration, side, clients: clients)
+        let all = checks.findings(of: context) + context.remarks
+        if side == .members ? encryption.sslQuorum : context.settings.clientCertificate == .need {
+            obstacles += checks.obstacles(in: context).map { Finding(side: side, finding: $0) }
+        }
         findings += all.map { Finding(side: side, finding: $0) }
         if side != .metrics { addVersions(side, context.settings.versions) }
         return context

@@ -11,6 +11,10 @@ extension ConfigurationKey {
             "clientPortAddress", .optionalText(\.clientPortAddress),
             "The address or name to listen on.", default: "all addresses", example: "127.0.0.1")
         ConfigurationKey(
+            "listenOnIPv4Only", .boolean(\.listensOnIPv4Only),
+            "Whether every port stays closed on IPv6. Otherwise `0.0.0.0` includes IPv6, as in Java.",
+            note: "Aviary's own key.")
+        ConfigurationKey(
             "clientSocket", .optionalText(\.clientSocket),
             "The path of a Unix socket for clients on the same machine.",
             example: "/run/aviary/client.sock", note: "Aviary's own key.")

@@ -64,6 +64,10 @@ extension ConfigurationKey {
             "datadir.autocreate", .boolean(\.dataDirAutocreate),
             "Whether a missing data directory is created.")
         ConfigurationKey(
+            "requireData", .boolean(\.requiresData),
+            "Whether a standalone server refuses to start without a snapshot or a log.",
+            note: "Aviary's own key.")
+        ConfigurationKey(
             "db.autocreate", .boolean(\.bootstrap.databaseAutocreate),
             "Whether a member without data may vote.",
             note: "With a file `initialize` in `dataLogDir` it may in any case, and at once.")

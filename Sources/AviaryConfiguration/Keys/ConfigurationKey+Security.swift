@@ -7,6 +7,10 @@ extension ConfigurationKey {
             "skipACL", .exactYes(\.core.skipACL),
             "Whether ACL checks are skipped: only for exactly `yes`.")
         ConfigurationKey(
+            "acceptUnresolvedFlags", .boolean(\.acceptsUnresolvedFlags),
+            "Whether the server starts although its shell files have [unresolved flags](#jvm-flags-and-javaenv).",
+            note: "Aviary's own key.")
+        ConfigurationKey(
             "DigestAuthenticationProvider.enabled", .boolean(\.security.digestEnabled),
             "Whether clients can log in with the scheme `digest`.")
         ConfigurationKey(

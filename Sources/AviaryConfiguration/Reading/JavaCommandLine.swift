@@ -11,6 +11,16 @@ package struct JavaCommandLine {
         "--add-modules",
     ]
 
+    private static let shellCharacters = Set("$`\\“”‘’")
+    private static let maximumWords = 5000
+    /// Prefixes of the keys that Aviary's server takes from flags, but Apache's only from its file.
+    ///
+    /// Source: QuorumPeerConfig.parseProperties, ZooKeeper 3.9.5.
+    private static let ignoredAsFlags = [
+        "quorum.auth.", "metricsProvider.", "secureClientPortAddress", "sslQuorumReloadCertFiles",
+        "oraclePath", "server.", "group.", "weight.",
+    ]
+
     /// The JVM's options. A later one overrides an earlier one.
     package private(set) var options: [String] = []
     /// The server's working directory.
@@ -32,12 +42,12 @@ package struct JavaCommandLine {
             return text.split(separator: "\0").map(String.init).filter { !$0.trimmed.isEmpty }
         }
         let lines = text.split(whereSeparator: \.isNewline).map { String($0).trimmed }.filter {
-            $0.first != "#"
+            $0.first != "#" && !$0.contains(" grep ")
         }
         let all = JavaOptions.words(
             of: lines.map { $0.last == "\\" ? String($0.dropLast()) : $0 }.joined(separator: " "))
         let words = all.drop { !isJava($0) }.prefix { $0 != ">" }
-        if words.contains(where: { $0.contains(/[$`\\“”‘’]/) }) {
+        if words.contains(where: { $0.contains(where: shellCharacters.contains) }) {
             throw ConfigurationError(
                 file: source, line: nil,
                 reason: "has text that only a shell can evaluate; \(advice)")
@@ -51,31 +61,35 @@ package struct JavaCommandLine {
     /// - Parameters:
     ///   - environment: the server's, from which Java takes more options.
     ///   - source: where the words are from, for messages.
+    ///   - file: the `zoo.cfg` of a server that runs inside another program.
     package init(
-        _ words: [String], environment: [String: String], directory: String, source: String
+        _ words: [String], environment: [String: String], directory: String, source: String,
+        file: String? = nil
     ) throws(ConfigurationError) {
         (self.directory, self.source) = (directory, source)
         let inherited = { JavaOptions.words(of: environment[$0] ?? "") }
         let all = try expanded(
             inherited("JAVA_TOOL_OPTIONS") + inherited("JDK_JAVA_OPTIONS") + words.dropFirst())
-        guard all.count(where: Self.mainClasses.contains) == 1,
-            let main = all.firstIndex(where: Self.mainClasses.contains)
-        else { throw error("is not the command line of one ZooKeeper server; \(Self.advice)") }
-        var rest = all[..<main]
-        while let word = rest.popFirst() {
-            guard word.hasPrefix("-") else {
-                throw error(
-                    "has a word that is not an option of Java, perhaps part of a value with spaces; \(Self.advice)"
-                )
-            }
-            if Self.optionsWithValue.contains(word) {
-                rest = rest.dropFirst()
-            } else {
-                options.append(word)
-            }
+        guard all.count <= Self.maximumWords else {
+            throw error("has more than \(Self.maximumWords) words; is it the right file?")
+        }
+        guard file != nil || all.count(where: Self.mainClasses.contains) == 1 else {
+            throw error(
+                "is not the command line of one ZooKeeper server; if the server runs inside another program, "
+                    + "name its zoo.cfg with --config, and otherwise \(Self.advice)")
+        }
+        var rest = all[...]
+        while let word = rest.first, word.hasPrefix("-") {
+            rest = rest.dropFirst(Self.optionsWithValue.contains(word) ? 2 : 1)
+            if !Self.optionsWithValue.contains(word) { options.append(word) }
+        }
+        if rest.dropFirst().contains(where: { Self.mainClasses.contains($0) }) {
+            throw error(
+                "has a word that is not an option of Java, perhaps part of a value with spaces; \(Self.advice)"
+            )
         }
         options += inherited("_JAVA_OPTIONS")
-        arguments = Array(all[(main + 1)...])
+        arguments = file.map { [$0] } ?? Array(rest.dropFirst())
         guard arguments.count == 1 || (2...4).contains(arguments.count) && Int(arguments[0]) != nil
         else {
             throw error("does not end with one zoo.cfg; \(Self.advice)")
@@ -102,7 +116,10 @@ package struct JavaCommandLine {
         var (applied, ignored) = ([String: String](), [String]())
         for (name, value) in properties {
             guard let key = JavaOptions.key(of: name) else { continue }
-            if key != name, JavaOptions.isIgnoredInFile(key) {
+            if key != name,
+                JavaOptions.isIgnoredInFile(key)
+                    || Self.ignoredAsFlags.contains(where: key.hasPrefix)
+            {
                 ignored.append(name)
             } else {
                 applied[key] = value

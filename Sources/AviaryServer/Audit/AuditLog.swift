@@ -42,15 +42,24 @@ final class AuditLog: Sendable {
             do throws(Errno) {
                 file = Mutex(try RotatedFile(path))
             } catch {
-                throw LaunchError(
-                    message:
-                        "audit.file=\(path) cannot be written: \(error); create its directory, or leave it out",
-                    exitCode: 2)
+                throw Self.refusal(of: path, error)
             }
         } else {
             file = Mutex(nil)
         }
         thread.start()
+    }
+
+    static func checkFile(of configuration: ServerConfiguration) throws(LaunchError) {
+        guard configuration.core.audits, let path = configuration.auditFile else { return }
+        do { try Files.checkAppendable(path) } catch { throw refusal(of: path, error) }
+    }
+
+    private static func refusal(of path: String, _ error: Errno) -> LaunchError {
+        LaunchError(
+            message:
+                "audit.file=\(path) cannot be written: \(error); create its directory, or leave it out",
+            exitCode: 2)
     }
 
     /// The number of lines lost to a full queue or a failed write.

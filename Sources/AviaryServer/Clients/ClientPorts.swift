@@ -30,7 +30,9 @@ struct ClientPorts: Sendable {
                     // Accepted sockets inherit this option from the listening socket.
                     let bootstrap = listener.bootstrap
                         .serverChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-                    return ListeningSockets.open([endpoint], with: bootstrap, on: loop)
+                    return ListeningSockets.open(
+                        [endpoint], onlyIPv4: configuration.listensOnIPv4Only, with: bootstrap,
+                        on: loop)
                 }
             }
         }

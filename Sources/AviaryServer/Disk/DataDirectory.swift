@@ -30,12 +30,44 @@ struct DataDirectory: ~Copyable {
     /// The members known to support Keeper's extensions.
     let supporters: [ServerID]
 
-    init(_ configuration: ServerConfiguration) throws(StorageError) {
-        let (dataPath, logPath) = (configuration.snapshotDirectory, configuration.logDirectory)
+    /// Checks that the data is where the configuration says. Only reads.
+    static func checkPaths(of configuration: ServerConfiguration) throws(StorageError) {
+        for path in [configuration.dataDir, configuration.dataLogDir] where FileKind(path) == .file
+        {
+            throw StorageError(.failed, "cannot use \(path): Not a directory")
+        }
+        let paths = [configuration.snapshotDirectory, configuration.logDirectory]
         if !configuration.dataDirAutocreate {
-            for path in [dataPath, logPath] { _ = try PosixFiles(reading: path) }
+            for path in paths { _ = try PosixFiles(reading: path) }
         }
         try configuration.checkForMisplacedFiles()
+        if configuration.requiresData, configuration.ensemble == nil {
+            try checkHasData(configuration)
+        }
+        _ = try SeparateLogMark(configuration)
+    }
+
+    private static func checkHasData(_ configuration: ServerConfiguration) throws(StorageError) {
+        var finding = "there is no data in \(configuration.snapshotDirectory)"
+        do {
+            let snapshots = try PosixFiles(reading: configuration.snapshotDirectory)
+            // A restored directory has no log yet.
+            if try SelfContainedMark.exists(in: snapshots) { return }
+            if try !LogFile.names(in: PosixFiles(reading: configuration.logDirectory)).isEmpty {
+                return
+            }
+            if try !SnapshotFile.all(in: snapshots).isEmpty { return }
+        } catch {
+            finding = error.finding
+        }
+        throw StorageError(
+            .failed,
+            "\(finding), and requireData=true; has the data been moved there, and can the service see its disk?"
+        )
+    }
+
+    init(_ configuration: ServerConfiguration) throws(StorageError) {
+        let (dataPath, logPath) = (configuration.snapshotDirectory, configuration.logDirectory)
         var dataFiles = try PosixFiles(directory: dataPath)
         let dataLock = try DirectoryLock(dataFiles)
         let logMark = try SeparateLogMark(configuration)
@@ -74,6 +106,8 @@ struct DataDirectory: ~Copyable {
         // Recovery rejects a log without a snapshot, so write a snapshot before the first log
         // entry.
         if recovery.isNew { try store.write(tree.snapshot) }
+
+        try PriorService.record(for: configuration)
 
         var member: MemberFiles?
         if let startup {

@@ -7,7 +7,7 @@ enum MetricHelp {
         "tls_reload_failed", "admin_port_claimable", "audit_lines_dropped", "memory_limit_bytes",
         "memory_tree_bytes", "memory_tree_limit_bytes", "memory_buffer_bytes",
         "memory_cache_bytes", "memory_connection_bytes", "memory_watch_bytes",
-        "memory_old_tree_bytes",
+        "memory_old_tree_bytes", "flags_unconfirmed",
         "memory_unexplained_bytes", "memory_refused_sessions_total", "standard_response_max_bytes",
         "memory_refused_writes_total", "memory_dropped_connections_total", "slow_requests_total",
         "election_held_connections_total", "election_closed_connections_total",
@@ -207,6 +207,8 @@ enum MetricHelp {
         "throttled_ops": "Requests refused because they had waited too long.",
         "tls_certificate_days_left":
             "Days until the first of the server's certificates or their CAs expires.",
+        "flags_unconfirmed":
+            "1 if the server skips unresolved JVM flags on a guess that it has served its data before.",
         "admin_port_claimable":
             "1 if a client on another host can make itself an administrator of the admin port.",
         "tls_reload_failed": "1 while changed certificate files are refused.",

@@ -31,6 +31,7 @@ extension Metrics {
         gauge("log_writable", driver.isLogWritable ? 1 : 0)
         gauge("data_dir_writable", driver.isDataDirWritable ? 1 : 0)
         gauge("admin_port_claimable", isAdminPortClaimable ? 1 : 0)
+        gauge("flags_unconfirmed", configuration.configuration.startsOnGuess ? 1 : 0)
         let loss = driver.possibleLoss
         gauge("possible_data_loss", loss == nil ? 0 : 1)
         if let loss { gauge("possible_data_loss_after_zxid", loss.rawValue) }

@@ -33,27 +33,36 @@ package struct ListeningSockets: Sendable {
     /// Binds the endpoints. Fails with a `Failure` if an address is in use or no address is local;
     /// no socket stays open after a failure.
     package static func open(
-        _ endpoints: [PeerAddress.Endpoint], with bootstrap: ServerBootstrap, on loop: any EventLoop
+        _ endpoints: [PeerAddress.Endpoint], onlyIPv4: Bool = false,
+        with bootstrap: ServerBootstrap, on loop: any EventLoop
     ) -> EventLoopFuture<ListeningSockets> {
         // A DNS lookup may block for many seconds.
         NIOThreadPool.singleton.runIfActive(eventLoop: loop) { Targets(endpoints) }
             .assumeIsolated()
             .flatMap { targets in
-                let attempts = targets.list.map { bind($0.address, with: bootstrap, on: loop) }
+                let attempts = targets.list.map {
+                    bind($0.address, onlyIPv4: onlyIPv4, with: bootstrap, on: loop)
+                }
                 return EventLoopFuture.whenAllComplete(attempts, on: loop)
                     .flatMapThrowing { try ListeningSockets(targets, $0) }
             }.nonisolated()
     }
 
     private static func bind(
-        _ address: SocketAddress, with bootstrap: ServerBootstrap, on loop: any EventLoop
+        _ address: SocketAddress, onlyIPv4: Bool, with bootstrap: ServerBootstrap,
+        on loop: any EventLoop
     ) -> EventLoopFuture<any Channel> {
         // Do not resolve the wildcard: on a host with only IPv4 routes, as in most containers, "::"
         // resolves to nothing.
         guard address.isWildcard, let port = address.port,
             let both = try? SocketAddress(ipAddress: "::", port: port),
             let ipv4 = try? SocketAddress(ipAddress: "0.0.0.0", port: port)
-        else { return bootstrap.bind(to: address) }
+        else {
+            guard onlyIPv4, address.protocol == .inet6 else { return bootstrap.bind(to: address) }
+            return loop.makeFailedFuture(
+                IOError(errnoCode: Errno.unsupportedAddressFamily.code, reason: "listenOnIPv4Only"))
+        }
+        if onlyIPv4 { return bootstrap.bind(to: ipv4) }
         // Use a dual-stack socket as Java does, and fall back to IPv4 if there is no IPv6.
         return bootstrap.bind(to: both).hop(to: loop).assumeIsolated().flatMapError { error in
             guard Failure.Reason(error) == .absentAddress else {

@@ -169,9 +169,10 @@ final class LeaderLink: ChannelDuplexHandler {
     }
 
     private func expectTree(_ zxid: Zxid) {
+        // As at a start, values may exceed jute.maxbuffer: they may be imported, or older than it.
         let reader = SnapshotStreamReader(
             hashSeed: .random(in: 1...UInt64.max), extendedTypes: settings.extendedTypes,
-            maximumLength: settings.maximumPacketLength)
+            maximumLength: Int(Int32.max))
         tree = IncomingTree(zxid, reader)
     }
 

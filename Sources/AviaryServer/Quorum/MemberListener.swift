@@ -65,10 +65,12 @@ final class MemberListener {
     /// Fails with a `LaunchError` if no address is local or an address is in use, and with a
     /// `ListeningSockets.Failure` if no name resolves. No socket stays open after a failure.
     func open(
-        _ endpoints: [PeerAddress.Endpoint], onAllAddresses: Bool
+        _ endpoints: [PeerAddress.Endpoint], _ settings: PeerLinkSettings
     ) -> EventLoopFuture<Void> {
-        let wanted = onAllAddresses ? Self.everywhere(endpoints) : endpoints
-        return ListeningSockets.open(wanted, with: bootstrap, on: loop).assumeIsolated()
+        let wanted = settings.listensOnAllAddresses ? Self.everywhere(endpoints) : endpoints
+        return ListeningSockets.open(
+            wanted, onlyIPv4: settings.listensOnIPv4Only, with: bootstrap, on: loop
+        ).assumeIsolated()
             .flatMapErrorThrowing { throw self.refusal($0) }
             .map { sockets in
                 self.channels = sockets.channels

@@ -129,9 +129,8 @@ final class PeerLinks {
                     message: "this server's id is \(own), and there is no line server.\(own); "
                         + "correct myid or add the line", exitCode: 2))
         }
-        let onAll = settings.listensOnAllAddresses
-        let opened = electionPort.open(address.election, onAllAddresses: onAll).assumeIsolated()
-            .flatMap { self.quorumPort.open(address.quorum, onAllAddresses: onAll) }
+        let opened = electionPort.open(address.election, settings).assumeIsolated()
+            .flatMap { self.quorumPort.open(address.quorum, self.settings) }
         opened.whenFailure { _ in self.electionPort.close() }
         return opened.nonisolated()
     }
@@ -222,7 +221,7 @@ final class PeerLinks {
         guard let address = members.first(where: { $0.id == own }) else { return }
         let port = settings.observerMasterPort
         let endpoints = address.quorum.map { PeerAddress.Endpoint($0.host, port) }
-        masterPort.open(endpoints, onAllAddresses: settings.listensOnAllAddresses)
+        masterPort.open(endpoints, settings)
             .whenFailure { [logger] error in
                 logger.error(
                     "cannot accept observers on this server",

@@ -1,15 +1,17 @@
-package import AviaryConfiguration
+import AviaryConfiguration
 import AviaryCore
+import AviarySockets
 import AviaryStorage
 import AviarySystem
 import AviaryWire
+import NIOCore
 import Zab
 
 extension ServerConfiguration {
     /// Replaces the members with those that a server would start with, for `config check`.
     ///
     /// - Returns: a note if they are not those of `zoo.cfg`, or cannot be determined.
-    package mutating func adoptStoredMembers() throws(LaunchError) -> ConfigurationWarning? {
+    mutating func adoptStoredMembers() throws(LaunchError) -> ConfigurationWarning? {
         let message: String
         do throws(StorageError) {
             try checkStandaloneData()
@@ -39,6 +41,24 @@ extension ServerConfiguration {
         } catch {
             throw StorageError(.misplaced, error.message)
         }
+    }
+
+    /// Warns if this member's name leads only to loopback, although other members are elsewhere. Blocks
+    /// while it resolves names.
+    func loopbackWarning() -> String? {
+        func isLoopback(_ host: String) -> Bool? {
+            (try? SocketAddress.all(ofHost: host, port: 0))?.allSatisfy {
+                HostText.isLoopback(canonical: HostText.canonical($0.ipAddress ?? ""))
+            }
+        }
+        guard let ensemble, !links.listensOnAllAddresses,
+            let own = ensemble.member(core.server)?.addresses.map(\.host), let name = own.first,
+            own.allSatisfy({ isLoopback($0) == true }),
+            ensemble.members.flatMap(\.addresses).contains(where: { isLoopback($0.host) == false })
+        else { return nil }
+        return
+            "this member's host \(name) is a loopback address here, so other machines cannot reach it; "
+            + "correct /etc/hosts, or set quorumListenOnAllIPs=true"
     }
 
     /// Adopts the membership that was stored with the data, including the client addresses in this

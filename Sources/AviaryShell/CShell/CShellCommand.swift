@@ -107,7 +107,7 @@ package struct CShellCommand: AsyncParsableCommand {
         }
         let shell = CShell(zk, printsModes: printsModes)
         if let batch { return await shell.run(lines: OneLine(batch)) }
-        return await shell.run(lines: PipedLines())
+        return await PipedLines.feed { await shell.run(lines: $0) }
     }
 }
 

@@ -76,7 +76,6 @@ final class StandardInput {
 /// Lines of a file or a pipe.
 @ShellActor
 final class PipedLines: LineSource {
-    /// Longer lines are split at about this length.
     private static let maximumBytes = 4 << 20
 
     private let input = StandardInput()
@@ -84,20 +83,34 @@ final class PipedLines: LineSource {
     private var taken = 0
     private var isFirst = true
     private var isAtEnd = false
+    private var hasFailed = false
 
-    nonisolated init() {}
+    /// - Returns: the exit code of `shell`, or 2 if the input was refused.
+    static func feed(_ shell: @ShellActor (PipedLines) async -> Int32) async -> Int32 {
+        let lines = PipedLines()
+        let code = await shell(lines)
+        return lines.hasFailed ? 2 : code
+    }
 
     func next(prompt: @escaping () -> String) async -> String? {
+        var searched = taken
         while true {
-            if let end = pending[taken...].firstIndex(of: UInt8(ascii: "\n")) {
+            if let end = pending[searched...].firstNewline {
                 return take(upTo: end, through: end + 1)
             }
-            if isAtEnd || pending.count - taken >= Self.maximumBytes {
+            if pending.count - taken > Self.maximumBytes {
+                writeToStandardError(
+                    "aviary: an input line is longer than \(Self.maximumBytes) bytes; pass large values with --file\n"
+                )
+                hasFailed = true
+                return nil
+            }
+            if isAtEnd {
                 return pending.count == taken
                     ? nil : take(upTo: pending.count, through: pending.count)
             }
             pending.removeFirst(taken)
-            taken = 0
+            (taken, searched) = (0, pending.count)
             if let bytes = await input.read() {
                 pending += bytes
             } else {

@@ -171,6 +171,6 @@ package struct ShellCommand: AsyncParsableCommand {
         if !settings.isQuiet && settings.form == .plain {
             writeToStandardOutput("Welcome to ZooKeeper!\nJLine support is disabled\n")
         }
-        return await shell.run(lines: PipedLines())
+        return await PipedLines.feed { await shell.run(lines: $0) }
     }
 }

@@ -87,6 +87,13 @@ package enum Files {
         return try file.readToEnd(limit: limit)
     }
 
+    /// Throws what opening the file for appending would, without creating it.
+    package static func checkAppendable(_ path: String) throws(Errno) {
+        if FileKind(path) == .directory { throw Errno(EISDIR) }
+        let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
+        try Errno.check { unsafe access(exists(path) ? path : directory, W_OK) }
+    }
+
     package static func makeDirectory(_ path: String, mode: UInt32) throws(Errno) {
         try Errno.check { unsafe mkdir(path, mode) }
     }

@@ -21,6 +21,15 @@ package struct ApacheMigration: ParsableArguments {
     var commandLine: String?
 
     @Option(
+        help: ArgumentHelp(
+            "The zoo.cfg of a server that runs inside another program.", valueName: "file"),
+        completion: .file())
+    var config: String?
+
+    @Flag(help: "Do not check /etc/aviary against the user and the sandbox of the systemd service.")
+    var noService = false
+
+    @Option(
         name: .customLong("set"),
         help: ArgumentHelp(
             "Change a setting, or remove it with an empty value. May be repeated.",
@@ -47,20 +56,26 @@ package struct ApacheMigration: ParsableArguments {
         }
     }
 
-    /// - Parameter checkLogins: reads the login files as a server does.
+    /// - Parameter check: the server's start-up check.
     /// - Throws: an exit code, after printing the reason.
-    package func run(checkLogins: (ServerConfiguration) throws(LaunchError) -> Void) async throws {
+    package func run(check: (inout ServerConfiguration) -> StartupFindings) async throws {
         var written: [String] = []
         var plan: MigrationPlan
         do {
             plan = try readPlan()
-            if let configuration = plan.validate(checkLogins: checkLogins) {
+            let profile = try await record(&plan)
+            if let configuration = try plan.validate(check: check) {
+                if let profile { plan.reportContradictions(configuration, profile) }
                 plan.noteDifferences(of: configuration)
-                let profile = try await record(configuration, &plan.report)
-                if let out, !plan.report.hasErrors {
-                    written = try MigratedFolder(out, for: plan, profile: profile).write(
-                        overwrites: overwrite)
-                }
+                plan.checkData(of: configuration, live: profile?.finalFacts)
+                plan.checkDirectories(
+                    of: configuration,
+                    isForService: !noService && out.map(ServiceSandbox.runs) == true)
+            }
+            plan.reportSettings()
+            if let out, !plan.report.hasErrors {
+                written = try MigratedFolder(out, for: plan, profile: profile).write(
+                    overwrites: overwrite)
             }
         } catch {
             throw ToolExit.unusable(because: error)
@@ -68,7 +83,8 @@ package struct ApacheMigration: ParsableArguments {
         try print(plan.report, written)
         if plan.report.hasErrors {
             throw ToolExit.found(
-                "nothing was written; resolve each error, or give its setting up with --set KEY=")
+                "nothing was written; follow the advice of each error. --set KEY= gives a setting up"
+            )
         }
     }
 
@@ -86,6 +102,10 @@ package struct ApacheMigration: ParsableArguments {
     }
 
     private func readPlan() throws -> MigrationPlan {
+        let file = try config.map { name in
+            guard let path = Files.canonical(name) else { throw UsageError("cannot find \(name)") }
+            return path
+        }
         if let commandLine {
             let bytes = try attempt("read \(commandLine)") {
                 try Files.read(commandLine, limit: 8 << 20)
@@ -96,7 +116,7 @@ package struct ApacheMigration: ParsableArguments {
             }
             let line = try JavaCommandLine(
                 JavaCommandLine.words(ofSaved: text, source: commandLine), environment: [:],
-                directory: Files.canonical(".") ?? "/", source: commandLine)
+                directory: Files.canonical(".") ?? "/", source: commandLine, file: file)
             var plan = try MigrationPlan(line, changes: changedSettings())
             plan.report.add(
                 .lost, "JAVA_TOOL_OPTIONS",
@@ -104,36 +124,44 @@ package struct ApacheMigration: ParsableArguments {
             return plan
         }
         let process = try pid.map(ApacheProcess.init) ?? ApacheProcess.find()
-        let plan = try MigrationPlan(process.commandLine(), changes: changedSettings())
-        for key in ["dataDir", "dataLogDir"] { try plan.settings[key].map(process.checkIsShared) }
+        let plan = try MigrationPlan(process.commandLine(file: file), changes: changedSettings())
+        for key in MigrationPlan.dataKeys {
+            try (plan.formerDirectories[key] ?? plan.settings[key]).map(process.checkIsShared)
+        }
         return plan
     }
 
     /// Records how Apache behaves, for `aviary migrate check`.
-    private func record(_ configuration: ServerConfiguration, _ report: inout MigrationReport)
-        async throws -> ServerProfile?
-    {
+    private func record(_ plan: inout MigrationPlan) async throws -> ServerProfile? {
+        // The validation reports why the settings cannot be parsed.
+        guard let configuration = try? plan.apacheConfiguration() else { return nil }
         guard let profile = try await ServerProfile(of: configuration, as: connection.options()),
             !profile.isAviary
         else {
-            report.add(
-                .lost, "the check after the swap",
-                "Apache's server is not serving, or cannot be reached; for TLS, pass --server, --ca and --cert"
+            plan.report.add(
+                commandLine == nil ? .errors : .lost, "the check after the swap",
+                "Apache's server is not serving, or cannot be reached; has its port in zoo.cfg changed since it started? "
+                    + "For another port or TLS, pass --server, --ca and --cert. With --command-line, the move goes on unchecked"
             )
             return nil
         }
-        let isWaived = try changedSettings().keys.contains {
-            $0 == "sessionRequireClientSASLAuth" || $0.hasPrefix("enforce.auth.")
-        }
-        if profile.values[ServerProfile.anonymous] == ServerProfile.refused,
-            configuration.security.requiredSchemes.isEmpty, !isWaived
-        {
-            report.add(
-                .errors, "anonymous clients",
-                "Apache refuses them, but these settings would not; have its files changed since it started, or does it use JAVA_TOOL_OPTIONS?"
-            )
-        }
+        plan.adapt(to: profile.facts)
+        plan.report.apacheVersion = profile.facts.release.text
         return profile
+    }
+
+    /// The directory and the connection options of this command line, without the secret of `--auth`.
+    private var checkArguments: [String] {
+        let withValue = ["--pid", "--command-line", "--config", "--set", "--auth"]
+        var rest = CommandLine.arguments.dropFirst(2).trimmingPrefix(["apache"])
+        var words: [String] = []
+        while let word = rest.popFirst() {
+            let name = String(word.prefix { $0 != "=" })
+            if name == "--auth" { words += [name, "SCHEME:CREDENTIAL"] }
+            if withValue.contains(word) { rest = rest.dropFirst() }
+            if !(withValue + ["--overwrite", "--no-service"]).contains(name) { words.append(word) }
+        }
+        return words
     }
 
     private func print(_ report: MigrationReport, _ written: [String]) throws {
@@ -148,10 +176,11 @@ package struct ApacheMigration: ParsableArguments {
             }
         } else {
             report.print(to: output)
-            if let out, !written.isEmpty {
+            if !written.isEmpty {
                 output.line(output.bold("Written, and readable only by their owner"))
                 for path in written { output.line("  \(path)") }
-                output.line("After the swap, run: aviary migrate check \(Words.forShell(out))")
+                let arguments = checkArguments.map(Words.forShell).joined(separator: " ")
+                output.line("After the swap, run: aviary migrate check \(arguments)")
             }
         }
         try output.finish()

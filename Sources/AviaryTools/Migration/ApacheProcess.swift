@@ -14,18 +14,19 @@ struct ApacheProcess {
         if servers.count == 1 { return servers[0] }
         throw UsageError(
             servers.isEmpty
-                ? "no Apache ZooKeeper server is running on this machine; start it, or pass --pid or --command-line"
+                ? "no Apache ZooKeeper server is running on this machine; start it, or pass --pid or --command-line, with --config for a server inside another program"
                 : "several servers are running; choose one with --pid: \(servers.map { "\($0.id)" }.joined(separator: ", "))"
         )
     }
 
-    func commandLine() throws -> JavaCommandLine {
+    func commandLine(file: String?) throws -> JavaCommandLine {
         let variables = try strings("environ").map { entry in
             (String(entry.prefix { $0 != "=" }), String(entry.drop { $0 != "=" }.dropFirst()))
         }
         let line = try JavaCommandLine(
             strings("cmdline"), environment: Dictionary(variables) { $1 },
-            directory: Files.canonical("/proc/\(id)/cwd") ?? "/", source: "process \(id)")
+            directory: Files.canonical("/proc/\(id)/cwd") ?? "/", source: "process \(id)",
+            file: file)
         if let file = line.file { try checkIsShared(file) }
         return line
     }

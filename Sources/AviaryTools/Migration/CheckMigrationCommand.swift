@@ -9,9 +9,10 @@ struct CheckMigrationCommand: AsyncParsableCommand {
         abstract: "Compare Aviary with the Apache server that it has replaced.",
         discussion: """
             Repeats what `aviary migrate` tried on Apache: logins, limits, ports and four letter words. \
-            No node is changed. Pass the same login options as then.
+            Aviary must also have reached Apache's zxid, be a member if Apache was one, and take clients \
+            on no wider socket. No node is changed. Pass the same login options as then.
 
-            With --json there is one object: ok, and checks (name, apache, aviary, same).
+            With --json there is one object: ok, notCompared, and checks (name, apache, aviary, same).
 
             Exit status: 0 the servers behave alike; 1 they differ, or something could not be compared; \
             2 wrong usage, or Aviary is not serving.
@@ -29,27 +30,36 @@ struct CheckMigrationCommand: AsyncParsableCommand {
         let name: String
         let apache: String
         let aviary: String
+        let isSame: Bool
 
-        var isSame: Bool { apache == aviary && apache != ServerProfile.unknown }
+        var result: String {
+            !isSame ? aviary.uppercased() : apache == aviary ? "the same" : aviary
+        }
     }
 
     func run() async throws {
         let rows: [Row]
+        let skipped: [String]
         do {
-            rows = try await compare()
+            (rows, skipped) = try await compare()
         } catch {
             throw ToolExit.unusable(because: error)
         }
         let output = Output()
         let different = rows.count { !$0.isSame }
         if json {
-            output.json { write(rows, to: &$0) }
+            output.json { write(rows, skipped, to: &$0) }
         } else {
             var table = TextTable([("CHECK", .left), ("APACHE", .left), ("AVIARY", .left)])
             for row in rows {
-                table.add([row.name, row.apache, row.isSame ? "the same" : row.aviary.uppercased()])
+                table.add([row.name, row.apache, row.result])
             }
             for line in table.lines(emphasize: output.bold) { output.line(line) }
+            if !skipped.isEmpty {
+                output.line(
+                    "Not compared, because the record is from 0.5.0: \(skipped.joined(separator: ", "))"
+                )
+            }
         }
         try output.finish()
         if different > 0 {
@@ -57,7 +67,7 @@ struct CheckMigrationCommand: AsyncParsableCommand {
         }
     }
 
-    private func compare() async throws -> [Row] {
+    private func compare() async throws -> ([Row], skipped: [String]) {
         let file = "\(directory)/\(MigratedFolder.profileName)"
         let apache = try ZooCfg.values(of: FileText.read(file) ?? "", file: file)
         guard !apache.isEmpty,
@@ -74,14 +84,24 @@ struct CheckMigrationCommand: AsyncParsableCommand {
             throw UsageError("the server is not serving, or cannot be reached; see aviary status")
         }
         guard profile.isAviary else { throw UsageError("Apache's server is still running") }
-        return apache.sorted(by: <).map {
-            Row(name: $0, apache: $1, aviary: profile.values[$0] ?? ServerProfile.unknown)
+        let current = profile.values.merging(profile.facts.values) { $1 }
+        let requestLimits = apache.keys.filter { $0.hasPrefix("limit.request-of-") }.sorted()
+        let skipped = requestLimits + ServerFacts.comparedNames.filter { apache[$0] == nil }
+        let compared = apache.filter { $0.key != "server.version" && !skipped.contains($0.key) }
+        let rows = compared.sorted(by: <).map { name, recorded in
+            let value = current[name] ?? ServerProfile.unknown
+            let isSame = profile.facts.isNoWorse(value, in: name, than: recorded, configuration)
+            return Row(
+                name: name, apache: recorded, aviary: value,
+                isSame: isSame && recorded != ServerProfile.unknown)
         }
+        return (rows, skipped)
     }
 
-    private func write(_ rows: [Row], to json: inout JSONWriter) {
+    private func write(_ rows: [Row], _ skipped: [String], to json: inout JSONWriter) {
         json.beginObject()
         json.add("ok", rows.allSatisfy(\.isSame))
+        json.add("notCompared", skipped)
         json.beginArray("checks")
         for row in rows {
             json.beginObject()

@@ -135,7 +135,9 @@ struct ImportTreeCommand: ParsableCommand {
             output.good(
                 "Imported \(Words.count(count, "node")), each verified against \(file)"))
         output.line("  digest         0x\(String(digest, radix: 16))")
-        output.line(
-            "  largest value  \(Words.count(largest, "byte")); jute.maxbuffer must be above that")
+        let advice =
+            largest < ServerSettings().maximumFrameLength
+            ? "" : "; jute.maxbuffer must be above that"
+        output.line("  largest value  \(Words.count(largest, "byte"))\(advice)")
     }
 }

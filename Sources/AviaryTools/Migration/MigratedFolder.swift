@@ -10,13 +10,15 @@ struct MigratedFolder {
 
     /// Absolute.
     let path: String
+    /// With the paths of the copies.
+    private(set) var settings: [String: String]
     private var files: [(name: String, source: String?, bytes: [UInt8])] = []
 
     init(_ path: String, for plan: MigrationPlan, profile: ServerProfile?) throws {
         self.path =
             Files.canonical(path)
             ?? (path.hasPrefix("/") ? path : "\(Files.canonical(".") ?? "")/\(path)")
-        var settings = plan.settings
+        settings = plan.settings
         for (key, source) in plan.settings.sorted(by: <) where MigrationPlan.namesFile(key) {
             let text = key == MigrationPlan.jaasKey ? try jaas(source, plan.commandLine) : nil
             settings[key] = try copy(source, as: text)
@@ -28,6 +30,24 @@ struct MigratedFolder {
                 Self.configurationName, plan.commandLine.file,
                 Array(MigrationPlan.text(of: settings).utf8)
             ))
+    }
+
+    /// A private directory, in memory if possible, because it will hold keys.
+    static func makeScratchDirectory() throws(UsageError) -> NewDirectory {
+        for case let parent? in ["/dev/shm", Environment["TMPDIR"], "/tmp"] {
+            let scratch = NewDirectory("\(parent)/aviary-migrate-\(UInt32.random(in: 0 ... .max))")
+            if (try? Files.makeDirectory(scratch.temporaryPath, mode: 0o700)) != nil {
+                return scratch
+            }
+        }
+        throw UsageError("cannot create a temporary directory; set TMPDIR")
+    }
+
+    /// Replaces the paths of the copies in a message by those of Apache's files.
+    func namingSources(in message: String) -> String {
+        files.sorted { $0.name.count > $1.name.count }.reduce(message) {
+            $0.replacing("\(path)/\($1.name)", with: $1.source ?? $1.name)
+        }
     }
 
     /// - Returns: the paths of the files.
@@ -74,11 +94,15 @@ struct MigratedFolder {
             text.replacing(/["\\]/) { "\\" + $0.output }.replacing("${", with: "${$}{")
         }
         let properties = commandLine.properties
-        let text = (try FileText.read(file) ?? "").replacing(/\$\{([^}]+)\}/) { match in
+        guard let original = try FileText.read(file) else {
+            throw StorageError(.failed, "cannot read \(file): \(Errno.notFound)")
+        }
+        let text = original.replacing(/\$\{([^}]+)\}/) { match in
             properties[String(match.1)].map(escaped) ?? String(match.0)
         }
-        return try text.replacing(/keyTab\s*=\s*"([^"]+)"/) { match in
-            let keytab = commandLine.absolute(LoginModule.path(ofFile: String(match.1)))
+        return try text.replacing(/keyTab\s*=\s*(?:"([^"]+)"|([^\s;"]+))/) { match in
+            let keytab = commandLine.absolute(
+                LoginModule.path(ofFile: String(match.1 ?? match.2 ?? "")))
             return Files.exists(keytab)
                 ? "keyTab=\"\(escaped(try copy(keytab)))\"" : String(match.0)
         }

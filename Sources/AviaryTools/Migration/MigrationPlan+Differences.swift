@@ -3,6 +3,7 @@ import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
 import AviarySystem
+import AviaryWire
 import Zab
 
 /// Where Aviary's defaults differ from Apache's for this site.
@@ -36,17 +37,10 @@ extension MigrationPlan {
                 .differs, "keys and passwords",
                 "Aviary reads copies, so point jobs that renew them at the new directory")
         }
-        for directory in Set([configuration.dataDir, configuration.dataLogDir]).sorted()
-        where ["/tmp/", "/var/tmp/", "/home/", "/root/"].contains(where: directory.hasPrefix) {
-            report.add(
-                .differs, directory,
-                "Aviary's systemd service cannot see it; move it while the server is stopped, and change zoo.cfg"
-            )
-        }
-        noteMemory(of: configuration)
     }
 
-    private mutating func noteMemory(of configuration: ServerConfiguration) {
+    /// Loads the data as a start would.
+    mutating func checkData(of configuration: ServerConfiguration, live: ServerFacts?) {
         let progress = Progress()
         defer { progress.finish() }
         let limit = configuration.core.effectiveBudget.treeBytes ?? .max
@@ -58,12 +52,25 @@ extension MigrationPlan {
             let tree = try recovery.dryRun(
                 snapshots: Place.open(configuration.snapshotDirectory, progress),
                 logs: Place.open(configuration.logDirectory, progress))
+            if let live, live.isStandalone, tree.lastProcessedZxid.rawValue < live.zxid {
+                report.add(
+                    .errors, "the data",
+                    "\(configuration.dataDir) is behind the running server; have dataDir or dataLogDir changed since it started?"
+                )
+            }
             let isFull = tree.memoryBytes > limit && configuration.core.refusesGrowthWhenFull
             report.add(
                 isFull ? .errors : .differs, "memory limit",
                 "these \(tree.nodeCount) nodes take \((tree.memoryBytes >> 20) + 1) MiB, and \(allowed) (memoryLimit); "
                     + "beyond that, writes that grow it are refused")
         } catch {
+            // A saved command line may be from another machine.
+            if live != nil || error.finding.contains(Errno.permissionDenied.description) {
+                return report.add(
+                    .errors, "the data",
+                    "\(error.finding); check that zoo.cfg names Apache's directories and that you may read them, or run: aviary data verify \(configuration.dataArguments)"
+                )
+            }
             report.add(
                 .differs, "memory limit",
                 "\(allowed), but this one could NOT be read (\(error.finding)); run aviary data verify before the swap"

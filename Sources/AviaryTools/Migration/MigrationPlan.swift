@@ -1,11 +1,14 @@
 import AviaryConfiguration
 import AviaryDigests
 import AviarySystem
-import AviaryTLS
 
 /// Translates an Apache server's settings into Aviary's.
 struct MigrationPlan {
     static let jaasKey = "java.security.auth.login.config"
+    static let dataKeys = ["dataDir", "dataLogDir"]
+    static let ipv4Key = "listenOnIPv4Only"
+    static let subject = "the configuration"
+    private static let ipv4Property = "java.net.preferIPv4Stack"
     /// Properties with which Java itself restricts who is admitted.
     private static let javaProtections = [
         "java.security.manager", "java.security.properties", "com.sun.net.ssl.checkRevocation",
@@ -13,28 +16,42 @@ struct MigrationPlan {
     ]
 
     /// With absolute paths to Apache's files.
-    private(set) var settings: [String: String] = [:]
+    var settings: [String: String] = [:]
     /// The Java properties that are not settings.
     private(set) var properties: [String: String]
     var report = MigrationReport()
     let commandLine: JavaCommandLine
+    let changes: [String: String]
+    /// Where the data is now, for each of `dataKeys` that the operator has changed.
+    private(set) var formerDirectories: [String: String] = [:]
 
     /// - Parameter changes: the operator's settings. An empty value removes a key or a Java property.
     init(_ commandLine: JavaCommandLine, changes: [String: String]) throws(ConfigurationError) {
-        self.commandLine = commandLine
+        (self.commandLine, self.changes) = (commandLine, changes)
         properties = commandLine.properties.filter {
             !JavaCommandLine.isSetting($0.key) && changes[$0.key] != ""
         }
         let (applied, ignored) = try commandLine.settings()
         for key in ignored {
-            report.add(.lost, key, "Apache ignores it where it is written, so it is left out")
+            reportIgnored(key, "Apache ignores it where it is written")
         }
         for (key, value) in applied.merging(changes, uniquingKeysWith: { $1 }).sorted(by: <) {
             if changes[key] == "" {
                 report.add(.lost, key, "removed with --set")
+            } else if changes[key] == nil, ConfigurationKey.named(key)?.isOwn == true {
+                reportIgnored(key, "Apache does not know it")
             } else {
                 take(key, value)
             }
+        }
+        for key in Self.dataKeys where changes[key] != nil && settings["dataDir"] != nil {
+            let former = (applied[key] ?? applied["dataDir"]).map(commandLine.absolute)
+            if let former, Files.exists("\(former)/version-2") { formerDirectories[key] = former }
+        }
+        if settings["clientPort"] == "0", changes["clientPort"] == nil {
+            (settings["clientPort"], settings["clientPortAddress"]) = (nil, nil)
+            report.add(
+                .lost, "clientPort", "0 would open a random plaintext port, so it is left out")
         }
         reviewJava()
     }
@@ -50,41 +67,54 @@ struct MigrationPlan {
         settings.sorted(by: <).map { ZooCfg.line($0, $1) + "\n" }.joined()
     }
 
-    /// Reads the settings and their key stores as a server would. Nil after an error.
-    mutating func validate(checkLogins: (ServerConfiguration) throws(LaunchError) -> Void)
-        -> ServerConfiguration?
-    {
-        let subject = "the configuration"
-        do {
-            var (configuration, warnings) = try ZooCfg.parse(
-                Self.text(of: settings), file: subject, flags: JVMFlags(properties: properties),
-                exists: Files.exists
-            ) { path throws(TextFileError) in try readTextFile(path) }
-            for warning in warnings where warning.file == subject {
-                report.add(.differs, warning.key, warning.message)
-            }
-            configuration.security.javaProperties = .init(commandLine.properties)
-            try checkLogins(configuration)
-            let encryption = configuration.encryption
-            for side in TLSSide.zooKeeper
-            where side == .clients ? encryption.isUsedByClients : encryption.isUsedByMembers {
-                _ = try TLSContext(
-                    configuration.tlsSettings(side, exists: Files.exists), as: [.server])
-            }
-            return configuration
-        } catch let error as ConfigurationError {
-            report.add(.errors, error.file, error.reason)
-        } catch {
-            report.add(.errors, subject, (error as? LaunchError)?.message ?? "\(error)")
+    /// The settings with Apache's own files.
+    func apacheConfiguration() throws(ConfigurationError) -> ServerConfiguration {
+        var configuration = try parse(settings).0
+        configuration.security.javaProperties = .init(commandLine.properties)
+        return configuration
+    }
+
+    /// The data directories of the result are those that have the data now.
+    func parse(_ settings: [String: String]) throws(ConfigurationError) -> (
+        ServerConfiguration, warnings: [ConfigurationWarning]
+    ) {
+        try ZooCfg.parse(
+            Self.text(of: settings.merging(formerDirectories) { $1 }), file: Self.subject,
+            flags: JVMFlags(properties: properties), exists: Files.exists
+        ) { path throws(TextFileError) in try readTextFile(path) }
+    }
+
+    /// Sets a key, unless the operator has decided about it.
+    mutating func propose(_ key: String, _ value: String) {
+        if changes[key] == nil { settings[key] = value }
+    }
+
+    mutating func reportIgnored(_ key: String, _ reason: String) {
+        let name = ConfigurationKey.canonicalName(of: key)
+        if changes[name] != nil { return }
+        let warning = ConfigurationKey.protects(name) ? "was NEVER ENFORCED: " : ""
+        let advice =
+            ConfigurationKey.named(name) == nil ? "" : "; to apply it, pass --set \(name)=VALUE"
+        report.add(.lost, key, "\(warning)\(reason), so it is left out\(advice)")
+    }
+
+    mutating func reportSettings() {
+        for (key, value) in settings.sorted(by: <) {
+            report.add(
+                .carried, key, SecretSetting.matches(key) ? SecretSetting.placeholder : value)
         }
-        return nil
     }
 
     private mutating func take(_ key: String, _ value: String) {
         switch ConfigurationKey.named(key)?.use {
+        case nil where key == "requireClientAuthScheme":
+            report.add(
+                .lost, key,
+                "was NEVER ENFORCED: no release knows it, so it refuses no anonymous client; the key for that is sessionRequireClientSASLAuth=true"
+            )
         case nil:
             report.add(.lost, key, "is not a setting of ZooKeeper 3.9, unless a plug-in reads it")
-        case .silent?: break
+        case .silent?: report.add(.lost, key, "is not needed")
         case .none(let reason, let harmless)?:
             if harmless != value.lowercased() { report.add(.lost, key, "has no effect: \(reason)") }
         case .refused(let reason, let harmless)?:
@@ -93,7 +123,8 @@ struct MigrationPlan {
         where key.hasPrefix("authProvider.")
             && SecurityConfiguration.Provider(rawValue: value) == nil:
             report.add(.errors, key, "\(value) is a Java plug-in that decides who is admitted")
-        case .setting? where key == "skipACL" && value != "yes": break
+        case .setting? where key == "skipACL" && value != "yes":
+            report.add(.lost, key, "has no effect unless it is exactly yes")
         case .setting?
         where key == "metricsProvider.className" && !value.hasPrefix("org.apache.zookeeper."):
             report.add(.lost, key, "\(value) is a Java plug-in")
@@ -102,15 +133,34 @@ struct MigrationPlan {
                 Self.namesFile(key)
                 || ["dataDir", "dataLogDir", "java.security.krb5.conf"].contains(key)
             let path = key == Self.jaasKey ? LoginModule.path(ofFile: value) : value
-            let kept = isPath && !value.isEmpty ? commandLine.absolute(path) : value
-            settings[key] = kept
-            report.add(.carried, key, SecretSetting.matches(key) ? SecretSetting.placeholder : kept)
+            settings[key] = isPath && !value.isEmpty ? commandLine.absolute(path) : value
         }
     }
 
+    private func isProtection(_ name: String, _ value: String) -> Bool {
+        guard Self.javaProtections.contains(name) else { return false }
+        if name == "java.security.properties",
+            let text = try? readTextFile(
+                commandLine.absolute(LoginModule.path(ofFile: value)), mayBeLatin1: true),
+            let keys = try? ZooCfg.values(of: text, file: value).keys
+        {
+            return !keys.allSatisfy { $0.hasPrefix("networkaddress.cache.") }
+        }
+        return !["false", "allow", "disallow"].contains(value)
+    }
+
     private mutating func reviewJava() {
-        for name in Self.javaProtections
-        where !["false", "allow", "disallow"].contains(properties[name] ?? "false") {
+        if properties[Self.ipv4Property]?.lowercased() == "true" { propose(Self.ipv4Key, "true") }
+        for (name, value) in properties.sorted(by: <) where name != Self.ipv4Property {
+            guard isProtection(name, value) else {
+                if ConfigurationKey.named(ConfigurationKey.canonicalName(of: name))?.setting != nil
+                {
+                    reportIgnored(name, "Apache ignores it as a flag")
+                } else {
+                    report.add(.lost, name, "is a Java property")
+                }
+                continue
+            }
             report.add(
                 .errors, name,
                 "is a protection that Java provides; for TLS, use ssl.enabledProtocols, ssl.ciphersuites or ssl.crlFile"

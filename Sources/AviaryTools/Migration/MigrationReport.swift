@@ -20,6 +20,9 @@ struct MigrationReport {
 
     private var items: [Section: [(subject: String, detail: String)]] = [:]
 
+    /// Nil unless the server has answered.
+    var apacheVersion: String?
+
     var hasErrors: Bool { items[.errors] != nil }
 
     mutating func add(_ section: Section, _ subject: String, _ detail: String) {
@@ -27,6 +30,7 @@ struct MigrationReport {
     }
 
     func print(to output: Output) {
+        if let apacheVersion { output.line("Apache ZooKeeper \(apacheVersion)") }
         for section in Section.allCases {
             guard let list = items[section] else { continue }
             output.line(output.bold(section.title))
@@ -38,6 +42,7 @@ struct MigrationReport {
     }
 
     func write(to json: inout JSONWriter) {
+        if let apacheVersion { json.add("apacheVersion", apacheVersion) }
         for section in Section.allCases {
             json.add(key: section.rawValue)
             json.beginArray()

@@ -15,6 +15,10 @@ struct ServerProfile {
     static let unknown = "unknown"
     static let anonymous = "login.anonymous"
     static let refused = "refused"
+    /// When a top-level node was last created or deleted. Sessions on an empty tree do not advance it.
+    static let rootZxid = "server.root-pzxid"
+    /// The session timeout that the probes ask for.
+    static let sessionMilliseconds = 3_600_000
     /// The words that change nothing, and are cheap on any tree.
     private static let words = [
         "conf", "cons", "dirs", "envi", "gtmk", "hash", "isro", "mntr", "ruok", "stat", "wchs",
@@ -25,6 +29,10 @@ struct ServerProfile {
     private(set) var values: [String: String] = [:]
     /// Whether `srvr` says so.
     private(set) var isAviary = false
+
+    /// From before the probes, whose sessions advance the zxid.
+    private(set) var facts: ServerFacts
+    private(set) var finalFacts: ServerFacts?
 
     var text: String { MigrationPlan.text(of: values) }
 
@@ -43,19 +51,22 @@ struct ServerProfile {
         else { return nil }
         let probe = FourLetterProbe(
             host: host.name, port: host.port, over: try own.tls.map { try .tls($0) } ?? .tcp)
-        guard let status = await probe.ask("srvr"), status.contains("Mode: ") else { return nil }
+        guard let status = await probe.ask("srvr"), let first = ServerFacts(status: status) else {
+            return nil
+        }
+        facts = first
+        facts.sockets = ListeningSocket.ofProcess(at: host.name, port: host.port)
         isAviary = status.lowercased().contains("aviary")
         await askWords(probe)
         try await tryPorts(of: configuration)
         var anonymous = ClientConfiguration()
         if configuration.plainHost == nil { anonymous.tls = own.tls }
         let open = configuration.plainHost ?? host
-        let limit = configuration.core.maximumFrameLength
         if anonymous.tls?.identity == nil {
-            await visit(open, anonymous, as: Self.anonymous, requestLimit: limit)
+            await visit(open, anonymous, as: Self.anonymous)
         }
         if own.hasLogin || own.tls != nil {
-            await visit(host, own, as: "login.operator", requestLimit: limit)
+            await visit(host, own, as: "login.operator")
         }
         let users = Self.users(of: configuration.security)
         // The wrong password comes last, because it slows down the next logins.
@@ -66,12 +77,19 @@ struct ServerProfile {
             ("sasl." + $0.user.filter { $0.isLetter || $0.isNumber || "-_.@".contains($0) }, $0)
         }) + wrong {
             anonymous.sasl = login
-            await visit(open, anonymous, as: "login.\(name)", requestLimit: limit)
+            await visit(open, anonymous, as: "login.\(name)")
         }
+        guard var last = await probe.ask("srvr").flatMap(ServerFacts.init(status:)) else {
+            throw UsageError(
+                "the server at \(host) has stopped answering; look at its log before you go on")
+        }
+        last.sockets = facts.sockets
+        finalFacts = last
+        values.merge(last.values) { $1 }
     }
 
     private mutating func askWords(_ probe: FourLetterProbe) async {
-        for word in Self.words {
+        for word in Self.words where word != "hash" || !facts.release.isBefore([3, 6]) {
             let answer = await probe.ask(word)
             values["word.\(word)"] =
                 answer.map { $0.contains("not in the whitelist") ? Self.refused : "answered" }
@@ -109,25 +127,22 @@ struct ServerProfile {
             ? "admitted" : meeting.look.certificates.isEmpty ? Self.unknown : Self.refused
     }
 
-    /// Records whether a client is admitted. The first that is also tries the limits.
+    /// Records whether a client is admitted. The first that is also asks for the longest session.
     private mutating func visit(
-        _ host: Host, _ client: ClientConfiguration, as name: String, requestLimit: Int
+        _ host: Host, _ client: ClientConfiguration, as name: String
     ) async {
         var client = client
-        client.sessionTimeout = .seconds(3600)
+        client.sessionTimeout = .milliseconds(Self.sessionMilliseconds)
         (client.requestTimeout, client.firstConnectionTimeout) = (Self.timeout, Self.timeout)
-        client.maximumRequestBytes = 2 * requestLimit
         let triesLimits = values["limit.maxSessionTimeout"] == nil
         do {
             let found = try await ZooKeeper.withSession("\(host)", configuration: client) { zk in
                 var found = [name: try await Self.rights(zk)]
+                if let root = try? await zk.exists("/") {
+                    found[Self.rootZxid] = "0x" + String(max(0, root.pzxid.rawValue), radix: 16)
+                }
                 guard triesLimits else { return found }
                 found["limit.maxSessionTimeout"] = "\(Int(zk.negotiatedTimeout / .milliseconds(1)))"
-                for size in [requestLimit, requestLimit + 1] {
-                    let isAccepted = try? await zk.acceptsRequest(byteCount: size)
-                    found["limit.request-of-\(size)-bytes"] =
-                        isAccepted.map { $0 ? "accepted" : Self.refused } ?? Self.unknown
-                }
                 return found
             }
             values.merge(found) { $1 }

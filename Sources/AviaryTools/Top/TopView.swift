@@ -64,8 +64,12 @@ struct TopView: Sendable {
                 counts.requests, counts.bytesIn &+ counts.bytesOut, counts.events, counts.errors,
                 counts.connects,
             ]
-            let mostly = [
+            // They are ranked separately, and need not belong to the same requests.
+            let subjects = [
                 grouping == .operation ? nil : row.operation, grouping == .path ? nil : row.path,
+            ].compactMap(\.self)
+            let mostly = [
+                subjects.isEmpty ? nil : subjects.joined(separator: "; "),
                 grouping == .client ? nil : row.client.map { "by \($0.name)" },
             ]
             let rates = totals.map { Self.number(Double($0) / max(1, seconds)) }

@@ -46,7 +46,7 @@ function ranking(summary, title) {
     const rate = (total) => (total / seconds).toLocaleString('en', {maximumFractionDigits: total < 10 * seconds ? 1 : 0});
     const rows = summary.top[by].map(({name, share, counts, client, path, operation}) => [
         by === 'path' ? nodeLink(name) : visible(name),
-        visible([by !== 'operation' && operation, by !== 'path' && path,
+        visible([[by !== 'operation' && operation, by !== 'path' && path].filter(Boolean).join('; '),
             by !== 'client' && client && `by ${clientName(client)}`].filter(Boolean).join(' ')),
         `${Math.round(100 * share)}%`, rate(counts.requests), bytes(Math.round((counts.bytesIn + counts.bytesOut) / seconds)),
         rate(counts.events), rate(counts.errors), rate(counts.connects)]);

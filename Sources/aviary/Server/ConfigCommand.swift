@@ -41,7 +41,8 @@ struct CheckConfigCommand: ParsableCommand {
             would use, which after a reconfiguration are stored with its data. Nothing is started and \
             nothing is written. Exit status: 0 if a server would start with the file, 1 if it \
             would start with warnings, 2 if it would not. Some warnings about keys that \
-            have no effect leave the status at 0.
+            have no effect leave the status at 0. So do advice on certificates, and files that you \
+            may not read, which are named as not checked.
             """)
 
     @OptionGroup var source: ConfigurationSource
@@ -57,14 +58,22 @@ struct CheckConfigCommand: ParsableCommand {
         } catch {
             throw unusable(error.description)
         }
-        do throws(LaunchError) {
-            try Server.checkLogins(configuration) {
-                warnings.append(
-                    .init(adviceOn: "SASL:", in: source.zooCfg ?? "default settings", $0))
+        let file = source.zooCfg ?? "default settings"
+        let findings = StartupInputs.check(&configuration)
+        warnings += findings.warnings
+        for failure in findings.failures {
+            // The server may run as another user.
+            guard failure.message.contains(Errno.permissionDenied.description) else {
+                throw unusable(failure.message)
             }
-            if let note = try configuration.adoptStoredMembers() { warnings.append(note) }
-        } catch {
-            throw unusable(error.message)
+            warnings.append(
+                .init(
+                    adviceOn: "NOT CHECKED:", in: file,
+                    "\(failure.message). Run this as the server's user"))
+        }
+        let failed = findings.failures.map(\.message)
+        for problem in EncryptionReview(configuration).problems where !failed.contains(problem) {
+            warnings.append(.init(adviceOn: "certificates:", in: file, problem))
         }
         json ? printJSON(configuration, warnings) : printText(configuration, warnings)
         if warnings.contains(where: { !$0.isNote && !$0.isAdvisory }) { throw ExitCode(1) }

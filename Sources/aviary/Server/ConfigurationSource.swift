@@ -46,10 +46,7 @@ struct ConfigurationSource: ParsableArguments {
             options: options, exists: Files.exists,
             readFile: { path throws(TextFileError) in try readTextFile(path) })
         configuration.file = zooCfg
-        if let doubt = flags.doubt {
-            guard configuration.wasServedByAviary else { throw doubt }
-            warnings.append(ConfigurationWarning(tolerating: doubt))
-        }
+        if let doubt = flags.doubt { warnings.append(try configuration.tolerate(doubt)) }
         return (configuration, warnings)
     }
 }

@@ -28,11 +28,11 @@ struct MigrateApacheCommand: AsyncParsableCommand {
         abstract: "Report what a move from Apache changes, and write the configuration for it.",
         discussion: """
             Reads the command line of the running server, and the files that it names. It also tries \
-            logins and limits on the server, for `aviary migrate check`. No file or node of Apache's is \
+            logins on the server, for `aviary migrate check`. No file or node of Apache's is \
             changed. Run it as the server's user, or as root.
 
-            With --json there is one object: ok, files, and the lists carried, differs, lost and errors \
-            (subject, detail).
+            With --json there is one object: ok, files, apacheVersion, and the lists carried, differs, \
+            lost and errors (subject, detail).
 
             Exit status: 0 the server can move; 1 a setting cannot carry over, and nothing was written; \
             2 wrong usage, or the server or a file could not be read or written.
@@ -41,8 +41,6 @@ struct MigrateApacheCommand: AsyncParsableCommand {
     @OptionGroup var migration: ApacheMigration
 
     func run() async throws {
-        try await migration.run { configuration throws(LaunchError) in
-            try Server.checkLogins(configuration)
-        }
+        try await migration.run(check: StartupInputs.check)
     }
 }

@@ -362,3 +362,19 @@ class MisplacedFiles(unittest.TestCase):
             shutil.copy(snapshot, server.data / "version-2")
         server.configuration.write_text(f"{server.configuration.read_text()}\ndataLogDir={logs}\n")
         self.assert_refuses(server, f"no other log; move snapshots and logs to {logs}/version-2")
+
+
+class LoweredRequestLimit(SecuredCase):
+    def test_an_emptied_member_joins_with_values_above_the_limit(self):
+        self.configure(self.hosts, self.hosts, "jute.maxbuffer=8000000")
+        leader, *_ = self.start(*self.hosts)
+        client = leader.client()
+        self.assertEqual(rawclient.OK, client.create("/large", bytes(5_000_000)).error)
+        client.abandon()
+        written = leader.write()
+        self.assert_all_have(written)
+        kill(*self.hosts)
+        wipe(leader)
+        self.configure(self.hosts, self.hosts, "forceSnapshotSync=true")
+        self.start(*self.hosts)
+        self.assert_all_have(written)

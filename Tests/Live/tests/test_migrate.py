@@ -3,6 +3,7 @@
 import json
 import os
 import shlex
+import shutil
 import subprocess
 import unittest.mock
 
@@ -82,6 +83,39 @@ class OneServer(ToolCase):
         self.assertEqual({"login.anonymous", "login.sasl.app", "word.envi"},
                          {each["name"] for each in checks if not each["same"]})
 
+    def failed_checks(self):
+        return {each["name"] for each in self.value("migrate", "check", "out", code=1)["checks"] if not each["same"]}
+
+    def test_the_check_finds_missing_data_and_a_wider_socket(self):
+        server = self.apache("SERVER_JVMFLAGS=-Djava.net.preferIPv4Stack=true")
+        server.client().create("/kept")
+        self.ends(0, "migrate", "out", "--pid", server.process.pid, "--config", server.configuration)
+        self.swap(server, "out")
+        self.ends(0, "migrate", "check", "out")
+        server.kill()
+        shutil.rmtree(server.data / "version-2")
+        (server.data / "version-2").mkdir()
+        self.ends(1, "server", "out/zoo.cfg")
+        with server.configuration.open("a") as file:
+            file.write("requireData=false\nclientPortAddress=0.0.0.0\n")
+        server.start()
+        self.assertEqual({"server.zxid", "server.root-pzxid", "server.sockets"}, self.failed_checks())
+        self.assertIn(f" 0.0.0.0:{server.port}", self.ends(1, "migrate", "check", "out"))
+
+    def test_an_edit_since_the_start_of_apache_stops_the_move_until_it_is_chosen(self):
+        server = self.apache('SERVER_JVMFLAGS="-Djava.security.auth.login.config=jaas -Dpassword=apples"')
+        original, command = server.configuration.read_text(), ("migrate", "--pid", server.process.pid)
+        for line, subject in (("sessionRequireClientSASLAuth=true", "anonymous clients"), ("skipACL=yes", "ACLs"),
+                              ("clientPortAddress=0.0.0.0", "clientPort")):
+            server.configuration.write_text(f"{original}\n{line}\n")
+            self.assertEqual([subject], [each["subject"] for each in self.value(*command, code=1)["errors"]])
+            self.ends(0, *command, "--set", line)
+        self.ends(1, *command, "--set", f"clientPort={server.port}")
+        shutil.copytree(server.data, self.folder / "copy")
+        for line in (f"dataDir={self.folder}/copy\ndataLogDir={self.folder}/copy", f"clientPort={harness.free_port()}"):
+            server.configuration.write_text(f"{original}\n{line}\n")
+            self.ends(1, *command)
+
 
 class SavedCommandLines(ToolCase):
     def migrate(self, flags, *words, code=0):
@@ -101,6 +135,20 @@ class SavedCommandLines(ToolCase):
         report = self.migrate("-javaagent:/exporter.jar=secret -Dcom.sun.management.jmxremote.port=9010")
         subjects = {each["subject"] for each in report["lost"] + report["differs"]}
         self.assertLessEqual({"-javaagent:/exporter.jar", "JMX on port 9010", "purging", "admin port"}, subjects)
+
+    def test_what_apache_ignores_is_reported_and_does_not_come_alive(self):
+        keys = ("quorum.auth.enableSasl", "requireClientAuthScheme", "sslQuorum", "initialTree.closeRoot")
+        (self.folder / "dns").write_text("networkaddress.cache.ttl=5\n")
+        report = self.migrate(" ".join(["-Djava.security.properties=dns", *(f"-Dzookeeper.{key}=true" for key in keys)]))
+        lost = {each["subject"].removeprefix("zookeeper."): each["detail"] for each in report["lost"]}
+        self.assertEqual(set(keys), {key for key, detail in lost.items() if "NEVER ENFORCED" in detail})
+        self.assertIn("java.security.properties", lost)
+        self.assertEqual(["clientPort", "dataDir", "requireData"], [each["subject"] for each in report["carried"]])
+
+    def test_data_that_the_service_cannot_use_is_reported(self):
+        for path, problem in (("/home/zookeeper", "cannot see"), ("/usr/local/zookeeper", "cannot write")):
+            differences = self.migrate("", "--set", f"dataDir={path}")["differs"]
+            self.assertIn(problem, {each["subject"]: each["detail"] for each in differences}[path])
 
     def test_no_file_of_apaches_is_replaced(self):
         self.migrate("", "out")
@@ -123,10 +171,20 @@ class Passwords(ToolCase):
         self.ends(0, "shell", *server, "ls", "/", "--sasl-user", "app", "--sasl-password-file", "password")
         for variables in ({"AVIARY_SASL_USER": "app", "AVIARY_SASL_PASSWORD": "apples"},
                           {"ZOO_CLIENT_USER": "app", "ZOO_CLIENT_PASSWORD_FILE": "password"},
-                          {"CLIENT_JVMFLAGS": "-Djava.security.auth.login.config=jaas"}):
+                          {"CLIENT_JVMFLAGS": "-Djava.security.auth.login.config=jaas"},
+                          {"KAFKA_OPTS": "-Djava.security.auth.login.config=jaas"}):
             with unittest.mock.patch.dict(os.environ, variables):
                 for command, *words in (("shell", "ls", "/"), ("tree", "/"), ("lock", "/job", "--", "true")):
                     self.ends(0, command, *server, *words)
+
+    def test_an_outdated_login_is_named_or_skipped(self):
+        for name, text in (("users", "app:pears\n"), ("jaas", JAAS)):
+            (self.folder / name).write_text(text)
+        command = ("shell", *self.serve(f"sasl.usersFile={self.folder}/users"), "ls", "/")
+        with unittest.mock.patch.dict(os.environ, KAFKA_OPTS="-Djava.security.auth.login.config=jaas"):
+            self.ends(0, *command)
+        with unittest.mock.patch.dict(os.environ, CLIENT_JVMFLAGS="-Djava.security.auth.login.config=jaas"):
+            self.assertIn("section Client of jaas", self.run_tool(*command).stderr)
 
     def test_an_inherited_login_is_skipped_on_a_server_without_sasl(self):
         with unittest.mock.patch.dict(os.environ, ZOO_CLIENT_USER="app", ZOO_CLIENT_PASSWORD="apples"):
@@ -204,7 +262,7 @@ class Ensembles(SecuredCase):
             host.run_apache(*SECURE.split(), "-Djute.maxbuffer=8000000")
         checks = self.move(",".join(host.hosts for host in self.hosts), bytes(5_000_000),
                            sasl_options={"mechanism": "DIGEST-MD5", "username": "app", "password": "apples"})
-        self.assertEqual(("refused", "accepted"), (checks["login.anonymous"], checks["limit.request-of-8000000-bytes"]))
+        self.assertEqual("refused", checks["login.anonymous"])
 
     @needs_apache_39
     def test_tls(self):

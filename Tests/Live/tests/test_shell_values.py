@@ -37,6 +37,12 @@ class Values(ShellCase):
         self.shell("set", "-b", "--file=-", self.path, given=base64.encodebytes(BINARY[:500]))
         self.assertEqual(BINARY[:500], self.raw(self.path))
 
+    def test_oversized_input_is_refused_and_changes_nothing(self):
+        line = f"create {self.path} ".encode() + b" " * 5_000_000
+        self.assertIn(b"line is longer", self.shell(given=line, status=2).stderr)
+        self.assertIn(b"at most", self.shell("create", "--parents", self.path + "/a" * 50_000, status=1).stderr)
+        self.shell("get", self.path, status=1)
+
     def test_raw_prints_nothing_for_a_node_without_data_or_a_missing_one(self):
         self.assertEqual(b"", self.shell("get", "--raw", self.path, status=1).stdout)
         self.shell("create", self.path)

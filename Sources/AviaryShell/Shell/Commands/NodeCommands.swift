@@ -123,15 +123,20 @@ extension Command {
 }
 
 extension Shell {
+    private static let maximumNewParents = 10_000
+
     /// Creates the missing ancestors of `path`. Existing ones need not be readable.
     fileprivate func createParents(of path: Path, acl: [ACL]) async throws(ShellError) {
         let bytes = Array(path.description.utf8)
-        var missing: [Path] = []
-        for end in bytes.indices.dropFirst().reversed() where bytes[end] == UInt8(ascii: "/") {
-            let ancestor = Path(String(decoding: bytes[..<end], as: UTF8.self))
-            if try await exists(ancestor) { break }
-            missing.append(ancestor)
+        let ends = bytes.indices.dropFirst().reversed().filter { bytes[$0] == UInt8(ascii: "/") }
+        let ancestors = ends.lazy.map { Path(String(decoding: bytes[..<$0], as: UTF8.self)) }
+        if ends.count > Self.maximumNewParents, try await !exists(ancestors[Self.maximumNewParents])
+        {
+            throw ShellError("--parents creates at most \(Self.maximumNewParents) parents")
         }
+        var count = 0
+        while count < ends.count, try await !exists(ancestors[count]) { count += 1 }
+        let missing = ancestors[..<count]
         guard missing.isEmpty || acl.contains(where: { $0.permissions.contains(.create) }) else {
             throw ShellError(
                 "--parents gives new parents the same ACL, so it must include the permission c")

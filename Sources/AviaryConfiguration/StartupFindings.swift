@@ -1,0 +1,8 @@
+/// What the start-up check has found in a configuration's files.
+package struct StartupFindings {
+    /// A server would stop at the first of these.
+    package var failures: [LaunchError] = []
+    package var warnings: [ConfigurationWarning] = []
+
+    package init() {}
+}

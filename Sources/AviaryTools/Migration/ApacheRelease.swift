@@ -1,0 +1,54 @@
+/// A version of Apache's server.
+struct ApacheRelease {
+    /// The prefixes of keys, by the release that introduced them.
+    private static let additions: [(release: [Int], keys: [String])] = [
+        ([3, 5, 6], ["snapshot.trust.empty", "electionPortBindRetry"]),
+        ([3, 5, 7], ["client.portUnification"]),
+        ([3, 5, 9], ["sessionRequireClientSASLAuth"]),
+        (
+            [3, 6],
+            [
+                "snapSizeLimitInKb", "txnLogSizeLimitInKb", "snapshot.compression.",
+                "db.autocreate", "clientPortListenBacklog", "maxCnxns", "request_throttle",
+                "largeRequest", "connection_throttle", "znode.container.maxNeverUsed",
+                "multiAddress.", "observerMasterPort", "quorumCnxnTimeoutMs", "fastleader.",
+                "connectToLearnerMasterLimit", "leaderConnectDelay", "commitLogCount",
+                "leader.maxConcurrent", "ensembleAuthName", "netty.server.outstandingHandshake",
+                "admin.portUnification", "metricsProvider.", "audit.",
+            ]
+        ),
+        ([3, 6, 3], ["admin.forceHttps"]),
+        (
+            [3, 7],
+            [
+                "throttled_op_wait_time", "enforceQuota", "DigestAuthenticationProvider.enabled",
+                "DigestAuthenticationProvider.digestAlg", "enforce.auth.",
+                "kerberos.canonicalizeHostNames",
+            ]
+        ),
+        (
+            [3, 8],
+            [
+                "ssl.keyStore.passwordPath", "ssl.trustStore.passwordPath",
+                "ssl.quorum.keyStore.passwordPath", "ssl.quorum.trustStore.passwordPath",
+                "metricsProvider.httpHost",
+            ]
+        ),
+        (
+            [3, 9],
+            ["admin.needClientAuth", "admin.snapshot.", "admin.restore.", "admin.rateLimiter"]
+        ),
+        ([3, 9, 4], ["ssl.clientHostnameVerification"]),
+        ([3, 10], ["metricsProvider.httpsPort", "metricsProvider.ssl."]),
+    ]
+
+    let text: String
+
+    func isBefore(_ release: [Int]) -> Bool {
+        text.split(separator: ".").compactMap { Int($0) }.lexicographicallyPrecedes(release)
+    }
+
+    func predates(_ key: String) -> Bool {
+        Self.additions.contains { isBefore($0.release) && $0.keys.contains(where: key.hasPrefix) }
+    }
+}

@@ -1,0 +1,68 @@
+import AviaryConfiguration
+import AviaryCore
+import Zab
+
+/// What a running server is and has. After a move, these need not be equal, but must be no worse.
+struct ServerFacts {
+    static let comparedNames = ["server.mode", "server.sockets", "server.zxid"]
+
+    let release: ApacheRelease
+    let mode: String
+    let zxid: UInt64
+    /// Nil if the caller may not inspect the process.
+    var sockets: [ListeningSocket]?
+
+    var isStandalone: Bool { mode == "standalone" }
+
+    /// Reads the answer to `srvr`. Nil if the server is not serving.
+    init?(status: String) {
+        guard let version = status.firstMatch(of: /version: ([\d.]+)/),
+            let mode = status.firstMatch(of: /Mode: (\S+)/),
+            let zxid = status.firstMatch(of: /Zxid: 0x(\w+)/).flatMap({ UInt64($0.1, radix: 16) })
+        else { return nil }
+        (release, self.mode, self.zxid) = (
+            ApacheRelease(text: String(version.1)), String(mode.1), zxid
+        )
+    }
+
+    var values: [String: String] {
+        [
+            "server.version": release.text, "server.mode": mode,
+            "server.zxid": "0x" + String(zxid, radix: 16),
+            "server.sockets": sockets?.map(\.description).joined(separator: " ")
+                ?? ServerProfile.unknown,
+        ]
+    }
+
+    /// Whether this server's value of a check may replace the recorded one.
+    func isNoWorse(
+        _ value: String, in name: String, than recorded: String,
+        _ configuration: ServerConfiguration
+    ) -> Bool {
+        switch name {
+        case "server.mode": return mode != "read-only" && isStandalone == (recorded == "standalone")
+        case "server.zxid", ServerProfile.rootZxid:
+            let zxids = [recorded, value].compactMap { UInt64($0.trimmingPrefix("0x"), radix: 16) }
+            return zxids.count == 2 && zxids[0] <= zxids[1]
+        case "server.sockets":
+            let former = recorded.split(separator: " ").compactMap { ListeningSocket($0) }
+            let others = configuration.portsWithoutClients
+            return sockets?.allSatisfy { socket in
+                others.contains(socket.port) || former.contains { $0.covers(socket) }
+            } ?? false
+        default: return value == recorded
+        }
+    }
+}
+
+extension ServerConfiguration {
+    fileprivate var portsWithoutClients: Set<Int> {
+        let own = ensemble?.member(core.server)?.addresses ?? []
+        let ports =
+            own.flatMap { [$0.quorumPort, $0.electionPort] } + [
+                links.observerMasterPort, admin.port ?? AdminConfiguration.defaultPort,
+                admin.metricsPort, admin.metricsSecurePort,
+            ]
+        return Set(ports).subtracting([clientPort, encryption.secureClientPort])
+    }
+}

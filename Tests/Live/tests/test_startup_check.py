@@ -1,0 +1,114 @@
+"""`config check` approves exactly what a server starts with."""
+
+import itertools
+import re
+import shutil
+import subprocess
+
+import harness
+from harness import bulk
+from harness.marks import only_aviary
+from harness.tools import ToolCase, binary
+
+SIDES = ("ssl", "ssl.quorum", "metricsProvider.ssl")
+STORES = {"keyStore.location": "store.p12", "keyStore.passwordPath": "password", "keyStore.keyLocation": "server.pem",
+          "trustStore.location": "clients-ca.pem", "trustStore.passwordPath": "password", "crlFile": "clients-crl.pem"}
+FILES = {"java.security.auth.login.config": "jaas", "java.security.krb5.conf": "krb5.conf", "sasl.usersFile": "users",
+         "dynamicConfigFile": "members", "audit.file": "audit.log",
+         **{f"{side}.{key}": file for side in SIDES for key, file in STORES.items()}}
+FAULTS = {"missing/file": None, "empty": b"", "corrupt": bytes(range(256)), "wrong-password": b"figs"}
+
+
+@only_aviary
+class Files(ToolCase):
+    def setUp(self):
+        super().setUp()
+        self.ends(0, "init", "site", "--servers", "127.0.0.1")
+        self.folder = next(self.folder.glob("site/**/zoo.cfg")).parent
+        port = harness.free_port
+        texts = {"password": "walnuts", "users": "app:apples", "krb5.conf": "[libdefaults]", "data/myid": "1",
+                 "members": f"server.1=127.0.0.1:{port()}:{port()};127.0.0.1:{port()}",
+                 "jaas": 'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_a="b"; };'}
+        (self.folder / "data").mkdir(exist_ok=True)
+        for name, text in texts.items():
+            (self.folder / name).write_text(text)
+        subprocess.run(["openssl", "pkcs12", "-export", "-in", "server.pem", "-passout", "file:password",
+                        "-out", "store.p12"], cwd=self.folder, check=True)
+        self.settings = {
+            "dataDir": "data", "initLimit": 10, "syncLimit": 5, "standaloneEnabled": "false", "sslQuorum": "true",
+            "secureClientPort": port(), "secureClientPortAddress": "127.0.0.1", "admin.enableServer": "false",
+            "audit.enable": "true", "metricsProvider.httpHost": "127.0.0.1", "metricsProvider.httpPort": port(),
+            "metricsProvider.className": "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+            "metricsProvider.httpsPort": port(),
+            **{key: file for key, file in FILES.items() if not key.endswith("keyLocation")}}
+
+    def configure(self, changes):
+        lines = (f"{key}={value}\n" for key, value in (self.settings | changes).items())
+        (self.folder / "zoo.cfg").write_text("".join(lines))
+
+    def starts(self):
+        with subprocess.Popen([binary(), "server", "zoo.cfg"], cwd=self.folder, text=True, stdout=subprocess.PIPE,
+                              stderr=subprocess.DEVNULL) as server:
+            has_started = any("listens on" in line for line in server.stdout)
+            server.kill()
+        shutil.rmtree(self.folder / "data/version-2", ignore_errors=True)
+        return has_started
+
+    def listing(self):
+        return {path: path.stat().st_mtime_ns for path in self.folder.rglob("*")}
+
+    def test_the_check_and_the_server_agree_on_every_broken_file(self):
+        keys = re.findall(r"(?m)^\| `(\S+(?:[lL]ocation|dPath|[fF]ile|\.conf|\.config))`", self.ends(0, "config", "--keys"))
+        self.assertEqual(set(FILES), set(keys))
+        self.configure({})
+        self.assertTrue(self.starts(), self.run_tool("config", "check", "zoo.cfg"))
+        for key, (name, content) in itertools.product(keys, FAULTS.items()):
+            with self.subTest(key=key, fault=name):
+                if content is not None:
+                    (self.folder / name).write_bytes(content)
+                self.configure({key.replace("keyLocation", "location"): "server.pem", key: name})
+                before = self.listing()
+                check = self.run_tool("config", "check", "zoo.cfg")
+                self.assertEqual(before, self.listing())
+                self.assertEqual(self.starts(), check.returncode != 2, check.stderr)
+
+    def test_an_unreadable_file_is_named_and_hides_no_other_fault(self):
+        (self.folder / "store.p12").chmod(0)
+        # In a new user namespace, even root has no capabilities over these files.
+        command = ["unshare", "--user", binary(), "config", "check", "zoo.cfg"]
+        for changes, code, pattern in (({}, 0, "NOT CHECKED: .*store.p12"), ({"audit.file": "no/file"}, 2, "audit")):
+            self.configure(changes)
+            check = subprocess.run(command, cwd=self.folder, text=True, capture_output=True, check=False)
+            self.assertEqual(code, check.returncode, check)
+            self.assertRegex(check.stdout + check.stderr, pattern)
+
+    def test_a_member_that_only_loopback_reaches_is_advised(self):
+        (self.folder / "zoo.cfg").write_text(
+            "dataDir=data\nclientPort=2181\ninitLimit=10\nsyncLimit=5\nserver.1=localhost:2888:3888\n"
+            "server.2=192.0.2.2:2888:3888\nserver.3=192.0.2.3:2888:3888\n")
+        self.assertIn("is a loopback address", self.ends(0, "config", "check", "zoo.cfg"))
+
+
+@only_aviary
+class UnresolvedFlags(ToolCase):
+    def test_a_guess_stays_serious_until_the_flags_are_accepted(self):
+        server = harness.Server()
+        self.addCleanup(server.stop)
+        server.start().client().abandon()
+        (server.directory / "java.env").write_text('SERVER_JVMFLAGS="-Xmx2g $JMX_OPTS"')
+
+        def restart():
+            server.kill()
+            return bulk.monitored(server.start(), "flags_unconfirmed")
+
+        self.assertEqual(0, restart())
+        (server.data / "version-2/served").unlink()
+        self.assertEqual([1, 1], [restart(), restart()])
+        doctor = self.run_tool("doctor", server.hosts, "--only", "unresolved-flags", "--seconds", "0", "--json")
+        self.assertRegex(doctor.stdout, "serious.*acceptUnresolvedFlags")
+        server.kill()
+        shutil.rmtree(server.data / "version-2")
+        self.assertIn("acceptUnresolvedFlags", self.run_tool("config", "check", server.configuration).stderr)
+        with server.configuration.open("a") as file:
+            file.write("\nacceptUnresolvedFlags=true\n")
+        self.assertEqual(0, bulk.monitored(server.start(), "flags_unconfirmed"))
