@@ -106,11 +106,11 @@ class Campaign:
         session.complete(operations.multi([operations.set_data(path, VALUE) for path in paths]))
 
     def read_slowly(self, member):
-        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", member.tls_port), 10) as plain:
-            with harness.options.shared_tls_context().wrap_socket(plain, server_hostname="127.0.0.1") as reader:
-                reader.sendall(b'feed {"path": "/tree"}\n')
-                while reader.recv(16_000) and not self.is_over.wait(0.1):
-                    pass
+        with (contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", member.tls_port), 10) as plain,
+              harness.options.shared_tls_context().wrap_socket(plain, server_hostname="127.0.0.1") as reader):
+            reader.sendall(b'feed {"path": "/tree"}\n')
+            while reader.recv(16_000) and not self.is_over.wait(0.1):
+                pass
 
     def count_remedies(self, member):
         self.ensemble.wait_until_serving([member])
@@ -128,7 +128,8 @@ class Campaign:
         self.report()
 
     def report(self):
-        print(f"peak {self.peak >> 20} MiB, slowest lock {self.longest_lock_wait:.1f} s,", dict(self.counts), flush=True)
+        print(f"peak {self.peak >> 20} MiB, slowest lock {self.longest_lock_wait:.1f} s,", dict(self.counts),
+              flush=True)
 
     def run(self):
         members = self.ensemble.members

@@ -68,7 +68,8 @@ class Shortage(harness.options.OverTLS, unittest.TestCase):
         server = self.serve()
         leaker = self.client(server)
         bulk.complete(leaker, bulk.leaked_watches(370_000))
-        self.assertAlmostEqual(1, bulk.monitored(server, "memory_watch_bytes") / bulk.anonymous_bytes(server), delta=0.3)
+        share = bulk.monitored(server, "memory_watch_bytes") / bulk.anonymous_bytes(server)
+        self.assertAlmostEqual(1, share, delta=0.3)
         phrase = rf"{leaker.session[0]:#x} .*holds \d+ MiB, mostly in watches"
         self.assertRegex("".join(doctor.findings(server.hosts, "memory")), f"largest part is watches.*{phrase}")
         command = [doctor.PROGRAM, "top", server.hosts]

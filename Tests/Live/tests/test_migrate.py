@@ -139,7 +139,7 @@ class SavedCommandLines(ToolCase):
     def test_what_apache_ignores_is_reported_and_does_not_come_alive(self):
         keys = ("quorum.auth.enableSasl", "requireClientAuthScheme", "sslQuorum", "initialTree.closeRoot")
         (self.folder / "dns").write_text("networkaddress.cache.ttl=5\n")
-        report = self.migrate(" ".join(["-Djava.security.properties=dns", *(f"-Dzookeeper.{key}=true" for key in keys)]))
+        report = self.migrate("-Djava.security.properties=dns" + "".join(f" -Dzookeeper.{key}=true" for key in keys))
         lost = {each["subject"].removeprefix("zookeeper."): each["detail"] for each in report["lost"]}
         self.assertEqual(set(keys), {key for key, detail in lost.items() if "NEVER ENFORCED" in detail})
         self.assertIn("java.security.properties", lost)

@@ -53,7 +53,7 @@ class Counts(ChainCase):
         self.assertLess(self.requests() - requests, 1000)
         self.eventually(f"[ $(wc -l < {capture}) = 5000 ]")
         expected = [count + 5000 for count in before]
-        harness.wait_until(lambda: [self.total(service, "RX Total") for service in (1, 2)] == expected, 30, "the counts")
+        harness.wait_until(lambda: [self.total(service, "RX Total") for service in (1, 2)] == expected, 30, "counts")
         harness.wait_until(lambda: self.total(1, "RX") == self.total(2, "RX") == 0, 30, "idle functions")
 
 

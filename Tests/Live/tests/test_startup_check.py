@@ -58,7 +58,8 @@ class Files(ToolCase):
         return {path: path.stat().st_mtime_ns for path in self.folder.rglob("*")}
 
     def test_the_check_and_the_server_agree_on_every_broken_file(self):
-        keys = re.findall(r"(?m)^\| `(\S+(?:[lL]ocation|dPath|[fF]ile|\.conf|\.config))`", self.ends(0, "config", "--keys"))
+        keys = re.findall(r"(?m)^\| `(\S+(?:[lL]ocation|dPath|[fF]ile|\.conf|\.config))`",
+                          self.ends(0, "config", "--keys"))
         self.assertEqual(set(FILES), set(keys))
         self.configure({})
         self.assertTrue(self.starts(), self.run_tool("config", "check", "zoo.cfg"))
