@@ -33,7 +33,10 @@ extension ContiguousArray {
     mutating func cut(to end: Int) {
         if end >= count { return }
         if Capacity.isSpare(capacity, for: end, of: MemoryLayout<Element>.stride) {
-            self = ContiguousArray(self[..<end])
+            var smaller = ContiguousArray()
+            smaller.reserveCapacity(2 * end)
+            smaller.append(contentsOf: self[..<end])
+            self = smaller
         } else {
             removeLast(count - end)
         }

@@ -66,7 +66,7 @@ package struct WatchTable: Sendable {
 
     /// The size of the larger table that a few more paths would allocate; 0 if there is room for them.
     var imminentBytes: Int {
-        paths.count > paths.capacity - paths.capacity / 16
+        index.count > paths.capacity - paths.capacity / 16
             ? 2 * paths.capacity * MemoryLayout<WatchedPath>.stride : 0
     }
 

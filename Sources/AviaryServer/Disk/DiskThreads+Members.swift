@@ -20,7 +20,8 @@ extension DiskThreads {
             case .installSnapshot: .snapshot
             default: .markers
             }
-        return retry(driver, while: { $0.isOutOfSpace && need != nil }, needing: need ?? .markers) {
+        let isTransient = { (error: StorageError) in error.isOutOfSpace && need != nil }
+        return retry(driver, while: isTransient, needing: need ?? .markers) {
             () throws(StorageError) in
             try attempt(order, driver)
         }

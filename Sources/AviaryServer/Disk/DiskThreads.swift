@@ -175,8 +175,9 @@ final class DiskThreads: Sendable {
         _ body: (inout TransactionLog<PosixFiles>) throws(StorageError) -> Void
     ) -> Bool {
         health.withLock { $0.busySince = Clock.now.monotonicMilliseconds }
+        let isTransient = { (error: StorageError) in error.code == .failed }
         return retry(
-            driver, while: { $0.code == .failed },
+            driver, while: isTransient,
             needing: .log(byteCount: log.withLock { $0.pendingByteCount })
         ) { () throws(StorageError) in
             try log.withLock { log throws(StorageError) in try body(&log) }
