@@ -11,7 +11,13 @@ struct SimulationTests {
         let count = ProcessInfo.processInfo.environment["AVIARY_SEEDS"] ?? "50"
         let (text, isWell) = try await simulate("--count", count)
         #expect(isWell, "\(text)")
-        #expect(text.split(separator: "\n").allSatisfy { $0.contains(" breaks") }, "\(text)")
+        // These script a stop, a delay or a pause, in sessions of their own whose breaks are not counted.
+        let scripted: Set<Substring> = [
+            "slow-stop", "stuck-body", "stop-without-server", "renewed-service", "distant-reads",
+            "frozen-server",
+        ]
+        let unbroken = text.split(separator: "\n").filter { !$0.contains(" breaks") }
+        #expect(Set(unbroken.map { $0.prefix { $0 != ":" } }) == scripted, "\(text)")
         for fault in [
             "leader changes", "lost replies", "losses", "timeouts", "cancellations", "deletions",
             "restarts", "bodies failed", "nodes skipped",
