@@ -63,7 +63,7 @@ fourlwCommandsWhitelist: srvr, mntr, ruok
 # quorumListenOnAllIPs, which service meshes need. Behind a proxy all clients share an address: raise maxClientCnxns.
 listenOnAllIPs: false
 autopurge:
-  snapRetainCount: 3
+  snapRetainCount: 10
   purgeInterval: 1
 # Any other keys, such as `jute.maxbuffer: 4194304`. They override those that the chart sets.
 config: {}
