@@ -135,7 +135,7 @@ class OneServer(TopCase):
         client.authenticate("digest", "billing-service-of-orders:x")
         list(bulk.errors(client, [operations.exists("/jobs/ready")] * 500))
         terminal = typist.Typist(self, server.hosts, command=(binary(), "top", "--for", "1m", *SUPER))
-        terminal.expect("digest:billing-service-of-orders, mostly exists /jobs/ready")
+        terminal.expect("digest:billing-service-of-orders, mostly exists; /jobs/ready")
         terminal.expect("t tenant.*q quit")
 
     def test_a_stalled_fsync_is_blamed_on_the_disk_in_one_log_line(self):
