@@ -371,7 +371,7 @@ class LoweredRequestLimit(SecuredCase):
         client = leader.client()
         self.assertEqual(rawclient.OK, client.create("/large", bytes(5_000_000)).error)
         client.abandon()
-        written = leader.write()
+        written = leader.write() | {"large"}
         self.assert_all_have(written)
         kill(*self.hosts)
         wipe(leader)
