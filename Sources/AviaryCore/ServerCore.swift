@@ -44,6 +44,8 @@ package struct ServerCore: ~Copyable, Sendable {
     var snapshotPolicy: SnapshotPolicy
     var reaper: ContainerReaper
     var audits: AuditTracker
+    var feedSync: FeedConfirmation.Request?
+    var feedConfirmation: FeedConfirmation?
     /// An existential forces the compiler to pass a core by address. Otherwise each call of a
     /// non-mutating method copies all 3 KB of it to the stack.
     private let isHandedOnByAddress: any Sendable = true

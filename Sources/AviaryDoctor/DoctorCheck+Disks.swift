@@ -4,7 +4,7 @@ import Zab
 /// Checks of disks and stored data.
 extension DoctorCheck {
     static let disks = [
-        stalledWrites, diskSpace, slowDisk, filling, tooLarge, behind, treesDiffer, zxids,
+        stalledWrites, diskSpace, slowDisk, filling, tooLarge, behind, treesDiffer, zxids, backup,
     ]
 
     private static let stalledWrites = DoctorCheck("stalled-writes") { facts in

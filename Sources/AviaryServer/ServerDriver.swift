@@ -61,6 +61,7 @@ final class ServerDriver: Sendable {
     private let clients: [NIOLoopBoundBox<LoopClients>]
     let disk: DiskThreads
     let oldTrees = OldTrees()
+    let feed = ChangeFeed()
     let learnerQueues = LearnerQueues()
     private let ports = FairLock(PortStatistics())
     /// The links to the other servers, on the main loop; nil in a standalone server.

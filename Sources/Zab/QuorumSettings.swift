@@ -50,6 +50,8 @@ package struct QuorumSettings: Hashable, Sendable {
     /// Whether a learner with a diverged history is sent a snapshot rather than a TRUNC,
     /// where that is safe.
     package var prefersSnapshots = true
+    /// Whether the members keep old logs, in which a snapshot would leave a hole.
+    package var retainsHistory = false
     /// Whether a learner that is behind always gets a snapshot.
     package var forceSnapshotSync = false
     /// How many observers may be sent a snapshot at a time. `leader.maxConcurrentSnapSyncs`.

@@ -47,7 +47,7 @@ struct SyncPlanTests {
     @Test func `a learner that holds clients is truncated across epochs`() {
         var leader = leader(prefersSnapshots: true)
         #expect(SyncPlan.plan(learner: zxid(1, 6), leader: leader) == .snapshot)
-        leader.learnerHoldsClients = true
+        leader.learnerAvoidsSnapshot = true
         let plan = SyncPlan.plan(learner: zxid(1, 6), leader: leader)
         #expect(plan == .truncate(after: zxid(1, 4), rest(2)))
     }

@@ -9,8 +9,15 @@ final class SnapshotDownload {
 
     private var content: SnapshotContent
     private let channel: any Channel
+    private let stallLimit: TimeAmount
+    private let monitor: Monitor
 
-    init(_ content: SnapshotContent, to channel: any Channel) {
+    init(
+        _ content: SnapshotContent, to channel: any Channel, stallLimit: TimeAmount,
+        _ monitor: Monitor
+    ) {
+        self.stallLimit = stallLimit
+        self.monitor = monitor
         self.content = content
         self.channel = channel
     }
@@ -20,7 +27,9 @@ final class SnapshotDownload {
         var piece = ByteBuffer()
         piece.reserveCapacity(Self.pieceByteCount + 4096)
         let isMore = content.writeNext(to: &piece, atLeast: Self.pieceByteCount)
-        let written = channel.writeAndFlush(HTTPServerResponsePart.body(.byteBuffer(piece)))
+        let written = monitor.droppingIfStalled(
+            channel.writeAndFlush(HTTPServerResponsePart.body(.byteBuffer(piece))), on: channel,
+            limit: stallLimit)
         guard isMore else {
             let channel = channel
             return channel.writeAndFlush(HTTPServerResponsePart.end(nil)).whenComplete { _ in

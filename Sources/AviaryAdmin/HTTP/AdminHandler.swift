@@ -20,6 +20,8 @@ final class AdminHandler: ChannelDuplexHandler {
         case discarding
         /// Waiting for the response to be written.
         case responding
+        /// Sending a stream that watches its reader's progress itself, until the connection closes.
+        case transferring
     }
 
     let remote: RemoteAddress
@@ -84,6 +86,7 @@ final class AdminHandler: ChannelDuplexHandler {
     /// The deadline for receiving a whole request, or sending a whole response.
     private func restartDeadline() {
         deadline?.cancel()
+        if case .transferring = state { return }
         deadline = channel.eventLoop.assumeIsolated().scheduleTask(in: limits.timeout) { [self] in
             if case .idle = state { return channel.close(promise: nil) }
             abort("its request took longer than admin.idleTimeout")
@@ -197,7 +200,9 @@ final class AdminHandler: ChannelDuplexHandler {
             }
         case .events(let subscribe):
             if beginStream(response, byteCount: nil) { subscribe(channel) }
-        case .takeOver(let start): start(channel, version)
+        case .takeOver(let start):
+            beginTransfer()
+            start(channel, version)
         case .snapshot(let content, let byteCount):
             guard limits.downloads.enter(until: channel.closeFuture) else {
                 var response = AdminResponse.text(
@@ -206,9 +211,17 @@ final class AdminHandler: ChannelDuplexHandler {
                 return send(response)
             }
             if beginStream(response, byteCount: byteCount) {
-                SnapshotDownload(content(channel), to: channel).sendNext()
+                beginTransfer()
+                SnapshotDownload(
+                    content(channel), to: channel, stallLimit: limits.timeout, routes.monitor
+                ).sendNext()
             }
         }
+    }
+
+    private func beginTransfer() {
+        state = .transferring
+        deadline?.cancel()
     }
 
     private func write(_ response: AdminResponse) -> EventLoopFuture<Void> {

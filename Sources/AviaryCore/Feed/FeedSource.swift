@@ -17,6 +17,7 @@ package struct FeedSource: Sendable {
     package let servingSince: Int64
     /// A standalone server is never behind: it has applied all that it ever committed.
     package var isStandalone = false
+    package var confirmation: FeedConfirmation?
 }
 
 extension FeedSource {
@@ -36,5 +37,6 @@ extension FeedSource {
         lineage = summary.lineage
         servingSince = core.roleSince
         isStandalone = !core.isMember
+        confirmation = core.feedConfirmation
     }
 }

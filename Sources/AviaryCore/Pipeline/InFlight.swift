@@ -79,6 +79,8 @@ struct ForwardedRequests: ~Copyable, Sendable {
         case observer(LinkID)
         /// All held connections.
         case holder
+        /// Continuous backups.
+        case feed
     }
 
     struct Revalidation: Sendable {
@@ -145,11 +147,11 @@ extension ForwardedRequest {
     /// The op code that the client sent; nil if it is unknown.
     var opCode: OpCode? { type == Self.extendedMultiType ? .multi : OpCode(rawValue: type) }
 
-    init(syncing session: SessionID) {
+    init(syncing session: SessionID, cxid: Int32 = 0) {
         var body = ByteBuffer()
         body.writeJute(Path.root.bytes)
         self.init(
-            session: session, cxid: 0, type: OpCode.sync.rawValue, body: body.readableBytesSpan,
+            session: session, cxid: cxid, type: OpCode.sync.rawValue, body: body.readableBytesSpan,
             identities: nil)
     }
 

@@ -99,6 +99,7 @@ extension ServerCore {
                 connections.openWindow(&context)
             case .observer(let link): drive(.answer(.sync, link))
             case .holder: holder.settle()
+            case .feed: completeFeedSync()
             case nil: break
             }
         case .revalidated(let session, let isValid):
@@ -116,6 +117,9 @@ extension ServerCore {
             case nil: break
             }
         case .extensions(let supporters): adoptSupporters(supporters)
+        // A later reading answers an observer's sync.
+        case .clock(let time):
+            if feedSync?.leaderMilliseconds == nil { feedSync?.leaderMilliseconds = time }
         default: break
         }
     }

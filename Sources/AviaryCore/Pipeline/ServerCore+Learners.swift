@@ -72,6 +72,9 @@ extension ServerCore {
             return
         }
         if code == .sync {
+            if request.session == .none, request.cxid == FeedConfirmation.cxid {
+                drive(.answer(.clock(now.wallMilliseconds), link))
+            }
             drive(.answerSync(link))
             return
         }

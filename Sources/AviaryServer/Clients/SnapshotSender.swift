@@ -10,7 +10,6 @@ import NIOCore
 /// The sender is confined to the connection's event loop.
 final class SnapshotSender {
     private static let pieceByteCount = 64 << 10
-    private static let stallLimit = TimeAmount.seconds(60)
 
     private var content: SnapshotContent
     private let channel: any Channel
@@ -60,12 +59,12 @@ final class SnapshotSender {
         let hasMore = content.writeNext(to: &piece, atLeast: Self.pieceByteCount)
         monitor.loadRecorder.count(
             streamedBytes: piece.readableBytes, operation: "backup", path: .root, to: caller)
-        let loop = channel.eventLoop.assumeIsolated()
-        let stall = loop.scheduleTask(in: Self.stallLimit) { self.channel.close(promise: nil) }
-        channel.writeAndFlush(piece).assumeIsolated().whenComplete { result in
-            stall.cancel()
-            guard hasMore, case .success = result else { return self.channel.close(promise: nil) }
-            self.channel.eventLoop.yield(then: self.sendNext)
-        }
+        monitor.droppingIfStalled(channel.writeAndFlush(piece), on: channel).assumeIsolated()
+            .whenComplete { result in
+                guard hasMore, case .success = result else {
+                    return self.channel.close(promise: nil)
+                }
+                self.channel.eventLoop.yield(then: self.sendNext)
+            }
     }
 }

@@ -41,10 +41,32 @@ struct DataDirectory: ~Copyable {
             for path in paths { _ = try PosixFiles(reading: path) }
         }
         try configuration.checkForMisplacedFiles()
+        try checkNoBackupIsRunning(in: configuration.dataDir)
+        try checkNoBackupIsRunning(in: configuration.dataLogDir)
         if configuration.requiresData, configuration.ensemble == nil {
             try checkHasData(configuration)
         }
         _ = try SeparateLogMark(configuration)
+    }
+
+    /// A running backup locks its directory, which also has its earlier histories as subdirectories.
+    private static func checkNoBackupIsRunning(in path: String) throws(StorageError) {
+        for directory in [path, "\(path)/.."].compactMap({ Files.canonical($0) }) {
+            let cursor = try? BackupLog.cursor(
+                in: PosixFiles(reading: "\(directory)/\(Recovery.versionDirectory)"))
+            guard cursor != nil || Files.exists("\(directory)/\(Backup.incomingDirectory)") else {
+                continue
+            }
+            do {
+                _ = try DirectoryLock(PosixFiles(reading: directory))
+            } catch {
+                guard error.code == .inUse else { continue }
+                throw StorageError(
+                    .inUse,
+                    "\(directory) is a continuous backup that is still being written; make a dataDir from it with aviary restore"
+                )
+            }
+        }
     }
 
     private static func checkHasData(_ configuration: ServerConfiguration) throws(StorageError) {
@@ -93,6 +115,11 @@ struct DataDirectory: ~Copyable {
             try StandaloneInterlude.begin(after: tree.lastProcessedZxid, in: &dataFiles, &notes)
         }
         try logMark?.update(in: &dataFiles, logDirectory: logFiles.directory, notes: &notes)
+        if try BackupLog.cursor(in: dataFiles) != nil {
+            notes.append(
+                "\(dataPath) was a continuous backup, which cannot be resumed now, and whose history "
+                    + "this server will purge; aviary restore leaves a backup unchanged")
+        }
         try SelfContainedMark.remove(in: &dataFiles)
         var statistics = DiskStatistics()
         statistics.recoveryTime.add(Clock.now.monotonicMilliseconds - start)
@@ -103,6 +130,9 @@ struct DataDirectory: ~Copyable {
         var store = SnapshotStore(
             files: dataFiles, logFiles: try PosixFiles(directory: logPath),
             compression: configuration.snapshotCompression)
+        if configuration.retention.isEnabled {
+            store.maximumReplacements = ReplacedFiles.maximumRetainedCount
+        }
         // Recovery rejects a log without a snapshot, so write a snapshot before the first log
         // entry.
         if recovery.isNew { try store.write(tree.snapshot) }

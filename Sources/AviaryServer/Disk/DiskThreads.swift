@@ -301,8 +301,10 @@ final class DiskThreads: Sendable {
                     self.measured.withLock { $0.snapshotTimes.add(taken) }
                     self.logger.debug("snapshot written", metadata: ["zxid": "\(snapshot.zxid)"])
                     if isCancelled() { return }
-                    try self.purger.purge(
-                        &store, sparingLogAfter: driver.enter { core, _, _ in core.neededLog })
+                    let needed = [
+                        driver.enter { core, _, _ in core.neededLog }, driver.feed.neededLog,
+                    ]
+                    try self.purger.purge(&store, sparingLogAfter: needed.compactMap(\.self).min())
                 } catch {
                     if isCancelled() { return self.logger.info("snapshot cancelled") }
                     self.measured.withLock { $0.snapshotErrors += 1 }

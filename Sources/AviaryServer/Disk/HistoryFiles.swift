@@ -37,14 +37,19 @@ struct HistoryFiles: Sendable {
     ///
     /// Deviation: ZooKeeper applies `snapshotSizeFactor` to the newest snapshot file, which may be
     /// far smaller than the tree that would be sent.
-    static func limit(for tree: borrowing DataTree, snapshotSizeFactor: Double) -> Int {
+    static func limit(
+        for tree: borrowing DataTree, snapshotSizeFactor: Double, retainsHistory: Bool
+    ) -> Int {
         let size = tree.approximateDataSize + tree.nodeCount * bytesPerNode
         return max(
-            Int(min(Double(size) * snapshotSizeFactor, Double(Int.max / 2))), minimumByteCount)
+            Int(min(Double(size) * snapshotSizeFactor, Double(Int.max / 2))),
+            retainsHistory ? retainingByteCount : minimumByteCount)
     }
 
     /// The bytes that a snapshot stores besides a node's path and data.
     private static let bytesPerNode = 76
     /// The minimum limit: a range of up to this size is always sent from the log.
     private static let minimumByteCount = 1 << 20
+    /// The same with a `Retention`, since a snapshot leaves a hole in the learner's history.
+    private static let retainingByteCount = 1 << 30
 }

@@ -23,7 +23,7 @@ final class Purger: Sendable {
         self.logger = logger
     }
 
-    /// - Parameter needed: the zxid after which a learner still needs the log.
+    /// - Parameter needed: the zxid after which a learner or a stream still needs the log.
     func purge(_ store: inout Store, sparingLogAfter needed: Zxid?) throws(StorageError) {
         guard let snapshotsToKeep else { return }
         let conditions = Retention.Conditions(snapshots: store.directory, logs: store.logDirectory)

@@ -1,6 +1,7 @@
 import AviaryCore
 import AviaryStorage
 import AviarySystem
+import AviaryWire
 import Dispatch
 import Synchronization
 
@@ -29,6 +30,9 @@ final class ChangeFeed: Sendable {
     private let counts = Mutex<[Slot: Int]>([:])
     /// A continuous backup has confirmed that it has every transaction up to this time; nil if none has.
     private let backedUpTo = Mutex<Now?>(nil)
+    /// The last report of a backup.
+    private let backup = Mutex(BackupStatus())
+    private let positions = Mutex<[ObjectIdentifier: Zxid]>([:])
     /// A larger difference between the two clocks means that the wall clock was set back.
     private static let clockToleranceMilliseconds: Int64 = 1000
 
@@ -43,9 +47,24 @@ final class ChangeFeed: Sendable {
 
     func release(_ slot: Slot) { counts.withLock { $0[slot, default: 0] -= 1 } }
 
-    func noteBackup(upTo milliseconds: Int64) {
+    /// The zxid after which a connected stream still needs the log.
+    var neededLog: Zxid? { positions.withLock { $0.values.min() } }
+
+    func keepLog(after zxid: Zxid?, for stream: ChangeStream) {
+        positions.withLock { $0[ObjectIdentifier(stream)] = zxid }
+    }
+
+    /// Nil if no backup has reported to this server.
+    var backupStatus: BackupStatus? {
+        var status = backup.withLock { $0 }
+        status.end = backupMilliseconds
+        return status.end > 0 ? status : nil
+    }
+
+    func note(_ status: BackupStatus) {
+        backup.withLock { $0 = status }
         let now = Clock.now
-        let time = min(milliseconds, now.wallMilliseconds)
+        let time = min(status.end, now.wallMilliseconds)
         guard time > backupMilliseconds else { return }
         let age = now.wallMilliseconds - time
         backedUpTo.withLock {

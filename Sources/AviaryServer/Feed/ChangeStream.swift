@@ -1,5 +1,6 @@
 import AviaryConfiguration
 import AviaryCore
+import AviarySockets
 package import AviaryStorage
 import AviarySystem
 import AviaryWire
@@ -32,8 +33,8 @@ package final class ChangeStream: Sendable {
     private static let pollInterval = DispatchTimeInterval.milliseconds(20)
     private static let reviewMilliseconds: Int64 = 1000
     private static let pieceByteCount = 64 << 10
-    /// A reader that takes no piece for this long is disconnected.
-    private static let stallLimit = TimeAmount.seconds(60)
+    /// A reader that acknowledges no byte for this long is disconnected.
+    static let stallLimit = TimeAmount.seconds(60)
 
     private let monitor: Monitor
     private let caller: Caller
@@ -55,7 +56,7 @@ package final class ChangeStream: Sendable {
         _ query: FeedQuery, for caller: Caller, to output: any StreamOutput, _ monitor: Monitor
     ) {
         // A reader whose machine has gone would otherwise keep its slot for a quarter of an hour.
-        let timeout = SocketOptionValue(stallLimit.nanoseconds / 1_000_000)
+        let timeout = SocketOptionValue(2 * stallLimit.nanoseconds / 1_000_000)
         output.channel.setOption(.userTimeout, value: timeout).whenFailure { _ in }
         monitor.feed.queue.async {
             do throws(FeedError) {
@@ -69,7 +70,9 @@ package final class ChangeStream: Sendable {
 
     /// Sends the last line, and closes the channel. Call on its event loop.
     package static func end(_ output: any StreamOutput, with error: FeedError) {
-        limitingStall(output.end(with: error), on: output.channel).whenComplete { _ in
+        output.channel.watchForStall(of: output.end(with: error), limit: stallLimit) {
+            output.channel.closeWithReset()
+        }.whenComplete { _ in
             output.channel.close(promise: nil)
         }
     }
@@ -125,6 +128,7 @@ package final class ChangeStream: Sendable {
             driver.execute(on: output.channel.eventLoop) { self.send(ByteBuffer(bytes: bytes)) }
         } catch {
             finish()
+            monitor.report("stream ended", of: caller.remote, "ended a stream: \(error.message)")
             driver.execute(on: output.channel.eventLoop) { Self.end(self.output, with: error) }
         }
     }
@@ -142,6 +146,9 @@ package final class ChangeStream: Sendable {
             state.reviewDue = now.monotonicMilliseconds + Self.reviewMilliseconds
         }
         let format = state.stream.format
+        if format == .backup {
+            driver.enter { core, effects, now in core.confirmFeed(at: now, into: &effects) }
+        }
         let tree: ChangeFeed.Slot = format == .backup ? .snapshot : .listing
         let takesTree = state.stream.needsTree && monitor.feed.take(tree)
         if takesTree { state.slots.append(tree) }
@@ -158,6 +165,7 @@ package final class ChangeStream: Sendable {
             )
         }
         if let source, let walk { state.stream.begin(with: walk, source, at: now) }
+        driver.feed.keepLog(after: state.stream.neededLog, for: self)
         // Backups are few, and must not wait for the memory of stalled readers.
         guard hasRoom || format == .backup, !state.stream.isIdle(with: source, at: now) else {
             return nil
@@ -194,6 +202,7 @@ package final class ChangeStream: Sendable {
     }
 
     private func finish() {
+        driver.feed.keepLog(after: nil, for: self)
         state.withLock { state in
             charge(0, &state)
             for slot in exchange(&state.slots, with: []) { monitor.feed.release(slot) }
@@ -207,7 +216,8 @@ package final class ChangeStream: Sendable {
         var remaining = bytes
         let piece = remaining.readSlice(length: Self.pieceByteCount)
         let rest = piece == nil ? ByteBuffer() : remaining
-        Self.limitingStall(output.send(piece ?? bytes), on: output.channel).whenComplete { result in
+        monitor.droppingIfStalled(output.send(piece ?? bytes), on: output.channel).whenComplete {
+            result in
             guard case .success = result else {
                 self.output.channel.close(promise: nil)
                 return self.monitor.feed.queue.async { if !self.driver.isStopped { self.finish() } }
@@ -216,12 +226,21 @@ package final class ChangeStream: Sendable {
             self.output.channel.eventLoop.yield { self.send(rest) }
         }
     }
+}
 
-    private static func limitingStall(
-        _ write: EventLoopFuture<Void>, on channel: any Channel
+extension Monitor {
+    /// Disconnects the reader of a stream or a snapshot if it stops making progress. Call on the event loop.
+    package func droppingIfStalled(
+        _ write: EventLoopFuture<Void>, on channel: any Channel, limit: TimeAmount? = nil
     ) -> EventLoopFuture<Void> {
-        let stall = channel.eventLoop.scheduleTask(in: stallLimit) { channel.close(promise: nil) }
-        return write.always { _ in stall.cancel() }
+        let limit = limit ?? ChangeStream.stallLimit
+        return channel.watchForStall(of: write, limit: limit) {
+            self.report(
+                "stream dropped", of: RemoteAddress(channel.remoteAddress),
+                "dropped a stream whose reader has acknowledged nothing for \(limit.nanoseconds / 1_000_000) ms"
+            )
+            channel.closeWithReset()
+        }
     }
 }
 

@@ -3,8 +3,8 @@ import NIOCore
 
 /// Answers the word `feed` on a client port, for `aviary changes` and `aviary backup --follow`.
 ///
-/// The handler takes over the connection's input. A backup sends the `timeMilliseconds` of each progress
-/// mark back as 8 bytes, once everything before that mark is on its disk.
+/// The handler takes over the connection's input. A backup answers each progress mark with a
+/// `BackupStatus`, once everything before that mark is on its disk.
 final class FeedWord: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
@@ -62,7 +62,7 @@ final class FeedWord: ChannelInboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard let feed, output.hasBegun.value else { return }
         input.writeImmutableBuffer(unwrapInboundIn(data))
-        while let time = input.readInteger(as: Int64.self) { feed.noteBackup(upTo: time) }
+        while let status = BackupStatus(from: &input) { feed.note(status) }
         input.discardReadBytes()
     }
 

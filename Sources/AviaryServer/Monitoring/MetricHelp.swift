@@ -15,6 +15,8 @@ enum MetricHelp {
         "tenant_requests", "tenant_bytes",
         "tenant_delayed_requests", "tenant_refusals", "tenant_connections", "tenant_watches",
         "tenant_ephemerals", "keeper_extensions",
+        "backup_start_timestamp_seconds", "backup_gap_timestamp_seconds", "backup_damaged_files",
+        "backup_shortened",
     ]
 
     /// Metrics that appear only in `mntr`, for collectors that expect them; Prometheus has them
@@ -23,7 +25,7 @@ enum MetricHelp {
         "followers", "fsync_threshold_exceed_count", "disk_free_bytes", "disk_size_bytes",
         "memory_resident_bytes", "tls_crl_bytes", "tls_crl_missing_entries", "leader_id",
         "possible_data_loss_after_zxid", "memory_tree_limit_server_id",
-        "keeper_extensions_missing_server_id",
+        "keeper_extensions_missing_server_id", "backup_end_timestamp_seconds", "backup_lag_seconds",
     ]
 
     /// Gauges that are still reported while a member is not serving, since they may explain why it
@@ -211,6 +213,13 @@ enum MetricHelp {
             "1 if the server skips unresolved JVM flags on a guess that it has served its data before.",
         "admin_port_claimable":
             "1 if a client on another host can make itself an administrator of the admin port.",
+        "backup_start_timestamp_seconds":
+            "Where the continuous backup's newest restorable range begins; 0 if unknown.",
+        "backup_gap_timestamp_seconds":
+            "When the continuous backup last had to begin a new history; 0 if it has only one.",
+        "backup_damaged_files":
+            "Corrupt or missing files in the continuous backup's current history.",
+        "backup_shortened": "1 if the continuous backup has lost history that --keep asks for.",
         "tls_reload_failed": "1 while changed certificate files are refused.",
         "audit_lines_dropped": "Audit lines that could not be written since the start.",
         "tls_handshake_exceeded":

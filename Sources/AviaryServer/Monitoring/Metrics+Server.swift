@@ -1,5 +1,6 @@
 import AviaryConfiguration
 import AviaryCore
+import AviaryStorage
 import AviarySystem
 import AviaryWire
 import Zab
@@ -41,6 +42,7 @@ extension Metrics {
             gauge("tls_crl_bytes", configuration.revocationByteCount)
             gauge("tls_crl_missing_entries", configuration.missingRevocationCount)
         }
+        if let backup = driver.feed.backupStatus { add(backup, at: now) }
         if let count = driver.droppedAuditLines { gauge("audit_lines_dropped", count) }
         let fullest = configuration.disks.min {
             Double($0.free) * Double($1.size) < Double($1.free) * Double($0.size)
@@ -66,6 +68,15 @@ extension Metrics {
         distribution("jvm_pause_time_ms", driver.pauses)
         driver.enter { core, _, _ in addNamespaces(core) }
         addIdle()
+    }
+
+    private mutating func add(_ backup: BackupStatus, at now: Now) {
+        gauge("backup_end_timestamp_seconds", backup.end / 1000)
+        gauge("backup_lag_seconds", max(0, now.wallMilliseconds - backup.end) / 1000)
+        gauge("backup_start_timestamp_seconds", (backup.start &+ 999) / 1000)
+        gauge("backup_gap_timestamp_seconds", backup.lastGap / 1000)
+        gauge("backup_damaged_files", backup.damagedFiles)
+        gauge("backup_shortened", backup.isShortened ? 1 : 0)
     }
 
     /// Adds the metrics of the log and the snapshots.

@@ -11,7 +11,7 @@ package final class Monitor: Sendable {
     let driver: ServerDriver
     package let configuration: ConfigurationText
     let loadRecorder: LoadRecorder
-    let feed = ChangeFeed()
+    var feed: ChangeFeed { driver.feed }
     let reloadedSettings: Mutex<ServerConfiguration>
     /// See `Server.onReloadRequest`.
     let requestReload = Mutex<(@Sendable (@escaping Server.ReloadCompletion) -> Void)?>(nil)

@@ -1,5 +1,6 @@
 import AviaryConfiguration
 import AviaryCore
+import AviaryStorage
 import AviarySystem
 import AviaryWire
 import Logging
@@ -31,7 +32,9 @@ extension ServerDriver {
                     settings, tls: tls, sasl: sasl, on: loop, logger: self.logger,
                     readLog: { range, cursor, answer in
                         let limit = self.state.withLock {
-                            HistoryFiles.limit(for: $0.core.tree, snapshotSizeFactor: factor)
+                            HistoryFiles.limit(
+                                for: $0.core.tree, snapshotSizeFactor: factor,
+                                retainsHistory: configuration.retention.isEnabled)
                         }
                         disk.readHistory(range, at: cursor, limitBytes: limit, answer)
                     },

@@ -36,7 +36,9 @@ struct FeedLines: Sendable {
         end()
     }
 
-    mutating func addProgress(_ cursor: FeedCursor?, time: Int64?, isCurrent: Bool) {
+    mutating func addProgress(
+        _ cursor: FeedCursor?, time: Int64?, isCurrent: Bool, confirmedAt: Int64?
+    ) {
         begin("progress")
         if let cursor {
             json.add("cursor", cursor.description)
@@ -44,6 +46,7 @@ struct FeedLines: Sendable {
         }
         if let time { json.add("timeMilliseconds", time) }
         json.add("current", isCurrent)
+        if let confirmedAt { json.add("confirmedMilliseconds", confirmedAt) }
         end()
     }
 

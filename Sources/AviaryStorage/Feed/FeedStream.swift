@@ -28,6 +28,8 @@ package struct FeedStream: Sendable {
 
     package static let markIntervalMilliseconds: Int64 = 1000
     package static let defaultBatchBytes = 128 << 10
+    /// A backup is not in sync if its member's last sync with the leader began earlier than this.
+    private static let maximumConfirmationAgeMilliseconds: Int64 = 3000
 
     package let format: Format
     private let batchBytes: Int
@@ -40,6 +42,7 @@ package struct FeedStream: Sendable {
     /// The stream has everything up to this time, in milliseconds since 1970.
     private var reachedTime: Int64?
     private var lines = FeedLines()
+    private var confirmation: FeedConfirmation?
 
     package init(
         _ format: Format, after cursor: FeedCursor?, batchBytes: Int = defaultBatchBytes,
@@ -59,6 +62,15 @@ package struct FeedStream: Sendable {
         switch stage {
         case .listing, .sendingSnapshot: true
         case .needsTree, .following, .interrupted: false
+        }
+    }
+
+    /// The zxid after which the stream still needs the log.
+    package var neededLog: Zxid? {
+        switch stage {
+        case .listing(_, let cursor), .sendingSnapshot(_, let cursor): cursor.zxid
+        case .following(let reader): reader.cursor.zxid
+        case .needsTree, .interrupted: nil
         }
     }
 
@@ -115,7 +127,7 @@ package struct FeedStream: Sendable {
             guard let source, source.servingSince == servingSince ?? source.servingSince else {
                 throw Self.noQuorum
             }
-            servingSince = source.servingSince
+            (servingSince, confirmation) = (source.servingSince, source.confirmation)
             try logged.advance(to: source, at: now)
             guard let (goal, time) = logged.latest else {
                 if now.monotonicMilliseconds >= markDue {
@@ -186,7 +198,18 @@ package struct FeedStream: Sendable {
     }
 
     private mutating func mark(_ cursor: FeedCursor?, isCurrent: Bool, at now: Now) {
-        lines.addProgress(cursor, time: reachedTime, isCurrent: isCurrent)
+        if format == .backup {
+            let isRecent = confirmation.map {
+                now.monotonicMilliseconds - $0.askedAt <= Self.maximumConfirmationAgeMilliseconds
+            }
+            let confirmed =
+                isCurrent && confirmation?.zxid == cursor?.zxid ? confirmation?.milliseconds : nil
+            lines.addProgress(
+                cursor, time: reachedTime, isCurrent: isCurrent && isRecent == true,
+                confirmedAt: confirmed ?? 0)
+        } else {
+            lines.addProgress(cursor, time: reachedTime, isCurrent: isCurrent, confirmedAt: nil)
+        }
         markDue = now.monotonicMilliseconds + Self.markIntervalMilliseconds
         hasBeenCurrent = hasBeenCurrent || isCurrent
     }

@@ -1,4 +1,4 @@
-import AviaryWire
+package import AviaryWire
 
 /// File names: `log.` or `snapshot.`, and the hexadecimal zxid of the first entry or of the tree.
 enum FileNames {
@@ -95,7 +95,7 @@ package struct LogFile: Hashable, Sendable {
 
 /// A snapshot file; transactions after the zxid in its name must be replayed on it.
 package struct SnapshotFile: Hashable, Sendable {
-    let zxid: Zxid
+    package let zxid: Zxid
     package let name: String
     let size: Int
     let compression: SnapshotCompression

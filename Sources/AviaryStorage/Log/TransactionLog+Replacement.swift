@@ -34,11 +34,11 @@ extension TransactionLog where Files: ~Copyable {
         let number = try ReplacedFiles.next(snapshots.files, logs: files)
         // Apply the retention limit before the truncation as well as after it, because an
         // interrupted truncation may have left an extra set of replaced files.
-        try ReplacedFiles.trim(to: ReplacedFiles.maximumCount, &snapshots.files, logs: &files)
+        try ReplacedFiles.trim(to: snapshots.maximumReplacements, &snapshots.files, logs: &files)
         try snapshots.replaceAll(after: zxid, number)
         try cut(after: zxid, number)
         restart(after: zxid)
-        try ReplacedFiles.trim(to: ReplacedFiles.maximumCount, &snapshots.files, logs: &files)
+        try ReplacedFiles.trim(to: snapshots.maximumReplacements, &snapshots.files, logs: &files)
         return try ReplacedFiles(number: number, snapshots.files, logs: files)
     }
 

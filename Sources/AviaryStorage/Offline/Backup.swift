@@ -34,6 +34,8 @@ package struct Backup: Sendable {
     static let recoveringNote =
         "the member was still recovering, and may lack acknowledged writes; prefer another member's data"
 
+    /// Where a continuous backup downloads a snapshot, until it is verified.
+    package static let incomingDirectory = "incoming"
     private static let attempts = 10
     /// How many times to read the active log when its tail looks corrupt.
     private static let looks = 5
@@ -66,6 +68,18 @@ package struct Backup: Sendable {
         }
     }
 
+    /// Copies a history that is no longer written, with any damage that it has.
+    package static func copyUnchanged<
+        Source: FileSystem & ~Copyable, Target: FileSystem & ~Copyable
+    >(
+        _ files: borrowing Source, to target: inout Target
+    ) throws(StorageError) {
+        for entry in try files.list() {
+            try FileCopy.copy(entry.name, byteCount: entry.size, from: files, to: &target)
+        }
+        try target.syncDirectory()
+    }
+
     /// The file names, which change with a purge, a new log or a new snapshot.
     private func names<Source: FileSystem & ~Copyable>(
         _ files: borrowing Source, _ logFiles: borrowing Source
@@ -84,8 +98,11 @@ package struct Backup: Sendable {
         source.summary = try LineageFile.load(last: .zero, in: files)
         try Repair.checkNoneIsUnfinished(in: files)
         let wasRecovering = try files.contains(RecoveringFile.name)
+        let checkpoints = try CheckpointFile.load(from: files)
         let newest = try copySnapshots(files, &target)
-        try copyLogs(neededBy: newest, logFiles, &target, pause)
+        try copyLogs(neededBy: newest, Set(checkpoints.map(\.zxid)), logFiles, &target, pause)
+        if !checkpoints.isEmpty { try CheckpointFile.save(checkpoints, in: &target) }
+        try SelfContainedMark.write(upTo: newest, in: &target)
         epochs = try FileCopy.copyEpochs(from: files, to: &target)
         // The member may have finished recovering during the backup, but the logs copied before
         // then may be incomplete. So mark the copy as recovering.
@@ -144,14 +161,23 @@ package struct Backup: Sendable {
     }
 
     private mutating func copyLogs<Source: FileSystem & ~Copyable, Target: FileSystem & ~Copyable>(
-        neededBy snapshot: Zxid, _ files: borrowing Source, _ target: inout Target,
+        neededBy snapshot: Zxid, _ checkpoints: Set<Zxid>, _ files: borrowing Source,
+        _ target: inout Target,
         _ pause: () -> Void
     ) throws(StorageError) {
         let all = try LogFile.settled(in: files)
         if all.isEmpty { notes.append(LogFile.noteThatNoneIs(in: files.directory)) }
         let firstNeeded = all.lastIndex { $0.zxid <= snapshot } ?? 0
+        let needed = LogFile.after(snapshot, in: all, checkpoints: checkpoints)
         for log in settings.includesAll ? all[...] : all.dropFirst(firstNeeded) {
-            let content = try measure(log, isLast: log == all.last, files, pause)
+            let content: (byteCount: Int, last: Zxid?)
+            do throws(StorageError) {
+                content = try measure(log, isLast: log == all.last, files, pause)
+            } catch {
+                guard error.code == .corrupt, !needed.contains(log) else { throw error }
+                notes.append("\(error.finding); the latest state does not need that file")
+                content = (log.size, settings.includesAll ? log.zxid : nil)
+            }
             // Skip a log that holds only zeros, or an incomplete first entry.
             guard let last = content.last else { continue }
             try FileCopy.copy(log.name, byteCount: content.byteCount, from: files, to: &target)

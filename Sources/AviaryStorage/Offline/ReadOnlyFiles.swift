@@ -4,19 +4,29 @@ package struct ReadOnlyFiles<Base: FileSystem & ~Copyable>: FileSystem, ~Copyabl
     /// Called with the size of each read.
     private let didRead: (Int) -> Void
 
-    package init(_ base: consuming Base, didRead: @escaping (Int) -> Void = { _ in }) {
+    /// What the visible files' names begin with.
+    private let prefix: String
+
+    /// - Parameter replacement: shows only the `ReplacedFiles` with this number, under their former names.
+    package init(
+        _ base: consuming Base, replacement: Int? = nil, didRead: @escaping (Int) -> Void = { _ in }
+    ) {
         self.base = base
         self.didRead = didRead
+        prefix = replacement.map { ReplacedFiles.name("", $0) } ?? ""
     }
 
     package var directory: String { base.directory }
 
-    package func list() throws(StorageError) -> [FileEntry] { try base.list() }
+    package func list() throws(StorageError) -> [FileEntry] {
+        try base.list().filter { $0.name.hasPrefix(prefix) }
+            .map { FileEntry(name: String($0.name.dropFirst(prefix.count)), size: $0.size) }
+    }
 
     package func read(
         _ file: String, at offset: Int, count: Int
     ) throws(StorageError) -> [UInt8] {
-        let bytes = try base.read(file, at: offset, count: count)
+        let bytes = try base.read(prefix + file, at: offset, count: count)
         didRead(bytes.count)
         return bytes
     }

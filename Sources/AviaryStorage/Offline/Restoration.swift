@@ -48,7 +48,7 @@ package struct Restoration: Sendable {
         switch settings.target {
         case .end: limited.limit = nil
         case .zxid(let zxid): limited.limit = zxid
-        case .time(let time): limited.limit = try Self.lastZxid(before: time, logFiles)
+        case .time(let time): limited.limit = try Self.lastZxid(before: time, files, logFiles)
         }
         recovery = Recovery(limited)
         var tree: DataTree
@@ -136,30 +136,14 @@ package struct Restoration: Sendable {
 
     /// The last transaction up to a time; nil if that is the end of the log.
     private static func lastZxid<Files: FileSystem & ~Copyable>(
-        before time: Int64, _ files: borrowing Files
+        before time: Int64, _ files: borrowing Files, _ logFiles: borrowing Files
     ) throws(StorageError) -> Zxid? {
-        var cursor = try LogCursor(files)
-        var previous: Zxid?
-        while let record = try cursor.next(files) {
-            let header = record.entry.header
-            if header.time > time {
-                guard let previous else {
-                    throw StorageError(
-                        .missing,
-                        "the first transaction in \(files.directory), \(header.zxid), is of "
-                            + "\(Timestamp(milliseconds: header.time).text), which is later than "
-                            + "\(Timestamp(milliseconds: time).text); the earlier state is unknown")
-                }
-                return previous
-            }
-            previous = max(header.zxid, previous ?? header.zxid)
-        }
-        if previous == nil {
-            throw StorageError(
-                .missing,
-                "\(files.directory) has no transaction log, so times are not known; name a zxid")
-        }
-        return nil
+        let (zxids, times) = try RestorableTimes.locate(time, snapshots: files, logs: logFiles)
+        if !zxids.isEmpty || times.ends(before: time) { return zxids.first }
+        throw StorageError(
+            .missing,
+            "the state at \(Timestamp(milliseconds: time).text) is unknown; \(files.directory) can restore \(times.summary)"
+        )
     }
 
     private func outside<Files: FileSystem & ~Copyable>(

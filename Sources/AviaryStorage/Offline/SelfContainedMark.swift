@@ -11,12 +11,32 @@ package enum SelfContainedMark {
 
     private static let lead = "This directory holds everything up to 0x"
 
-    /// - Parameter remark: a second line, which earlier releases ignore.
+    private static let confirmationLead = "Confirmed: "
+    private static let maximumLines = 4
+
+    /// - Parameters:
+    ///   - remark: a second line, which earlier releases ignore.
+    ///   - confirmation: a time at which the ensemble had nothing after a transaction. It needs a remark.
     package static func write<Files: FileSystem & ~Copyable>(
-        upTo zxid: Zxid, remark: String? = nil, in files: inout Files
+        upTo zxid: Zxid, remark: String? = nil, confirmation: Checkpoint? = nil,
+        in files: inout Files
     ) throws(StorageError) {
-        try files.replace(
-            name, with: "\(lead)\(zxid.hexadecimal)\n" + (remark.map { $0 + "\n" } ?? ""))
+        let lines = [
+            lead + zxid.hexadecimal, remark, confirmation.map { confirmationLead + $0.line },
+        ]
+        try files.replace(name, with: lines.compactMap(\.self).joined(separator: "\n") + "\n")
+    }
+
+    package static func confirmation<Files: FileSystem & ~Copyable>(
+        in files: borrowing Files
+    ) throws(StorageError) -> Checkpoint? {
+        for index in 2..<maximumLines {
+            guard let line = try line(index, in: files), line.hasPrefix(confirmationLead) else {
+                continue
+            }
+            return Checkpoint(line: line.dropFirst(confirmationLead.count))
+        }
+        return nil
     }
 
     /// The second line; empty if there is none, and nil if there is no marker.
@@ -64,8 +84,6 @@ package enum SelfContainedMark {
     package static func remove<Files: FileSystem & ~Copyable>(
         in files: inout Files
     ) throws(StorageError) {
-        guard try exists(in: files) else { return }
-        try files.remove(name)
-        try files.syncDirectory()
+        try files.removeDurably([CheckpointFile.name, name])
     }
 }

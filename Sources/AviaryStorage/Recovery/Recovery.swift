@@ -138,13 +138,19 @@ package struct Recovery: Sendable {
         let marked = checksMark ? try SelfContainedMark.end(in: files) : nil
         var candidates = SnapshotFile.sorted(try files.list())
         let logs = LogFile.sorted(try logFiles.list())
+        // A restore reads no log that it does not need, since that one may be damaged.
+        let isRestore = settings.limit != nil || marked != nil
+        let rolls = isRestore ? Set(try CheckpointFile.load(from: files).map(\.zxid)) : nil
+        func needed(after snapshot: Zxid) -> [LogFile] {
+            rolls.map { Array(LogFile.after(snapshot, in: logs, checkpoints: $0)) } ?? logs
+        }
         let before = self
         let began = settings.clock()
         var tree =
             candidates.isEmpty
             ? try startEmpty(logs, logFiles) : try loadNewest(candidates, files)
         let loaded = settings.clock()
-        repairs = try replay(logs, into: &tree, logFiles)
+        repairs = try replay(needed(after: tree.lastProcessedZxid), into: &tree, logFiles)
         while let start, let digestZxid = start.digestZxid, digestZxid == settings.limit,
             start.digest != tree.digest
         {
@@ -152,7 +158,7 @@ package struct Recovery: Sendable {
             candidates.removeAll { $0.zxid >= start.zxid }
             self = before
             tree = try loadNewest(candidates, files)
-            repairs = try replay(logs, into: &tree, logFiles)
+            repairs = try replay(needed(after: tree.lastProcessedZxid), into: &tree, logFiles)
         }
         snapshotTime = loaded - began
         logTime = settings.clock() - loaded

@@ -13,6 +13,8 @@ package struct ReplacedFiles: Hashable, Sendable {
     package let inspection: String
 
     static let maximumCount = 2
+    /// The limit if a `Retention` decides how long the files stay.
+    package static let maximumRetainedCount = 100
     private static let prefix = "replaced."
 
     /// Returns nil if no replaced files have this number.
@@ -71,7 +73,7 @@ extension ReplacedFiles {
     private static let mark = "purged"
 
     /// The replacement numbers in one directory, ascending.
-    private static func numbers<Files: FileSystem & ~Copyable>(
+    package static func numbers<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files
     ) throws(StorageError) -> [Int] {
         Set(try files.list().compactMap { parse($0.name)?.number }).sorted()
@@ -95,13 +97,15 @@ extension ReplacedFiles {
     }
 
     static func purge<Files: FileSystem & ~Copyable>(
-        _ files: inout Files
+        _ files: inout Files, retaining retained: Set<String>
     ) throws(StorageError) {
         let names = Set(try files.list().map(\.name))
         for number in try numbers(files) {
             let mark = name(mark, number)
             if names.contains(mark) {
-                try remove(number, &files)
+                let own = names.filter { parse($0)?.number == number }
+                let kept = own.isDisjoint(with: retained) ? [] : retained.union([mark])
+                for name in own.subtracting(kept).sorted() { try files.remove(name) }
             } else {
                 try files.create(mark)
                 try files.close(mark)

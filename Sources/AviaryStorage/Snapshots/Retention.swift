@@ -79,7 +79,8 @@ package struct Retention: Hashable, Sendable {
         return (older.first?.zxid ?? required, isShortOfSpace)
     }
 
-    private static func shortage(_ disk: Space, reserve: Int) -> Int {
+    /// How many bytes a disk lacks, if it should have at least `reserve` free.
+    package static func shortage(_ disk: Space, reserve: Int) -> Int {
         max(reserve, disk.size / freeDivisor) - disk.free
     }
 
@@ -88,13 +89,6 @@ package struct Retention: Hashable, Sendable {
     private static func firstTime<Files: FileSystem & ~Copyable>(
         after snapshot: Zxid, _ logs: ArraySlice<LogFile>, _ files: borrowing Files
     ) -> Int64? {
-        let offset = LogFormat.headerByteCount + LogFormat.prefixByteCount
-        guard let log = logs.first(where: { $0.zxid > snapshot }),
-            let bytes = try? files.read(
-                log.name, at: offset, count: LogFormat.smallestPayloadByteCount)
-        else { return nil }
-        var reader = JuteReader(bytes.raw)
-        let header = try? TxnHeader(from: &reader)
-        return header?.zxid == log.zxid ? header?.time : nil
+        logs.first { $0.zxid > snapshot }?.firstTime(in: files)
     }
 }

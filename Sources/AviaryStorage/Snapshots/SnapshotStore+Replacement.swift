@@ -59,7 +59,7 @@ extension SnapshotStore where Files: ~Copyable {
         try Replacement(orderedIn: files)?.complete(&files, logs: &logFiles)
         let number = last == received ? nil : try ReplacedFiles.next(files, logs: logFiles)
         if number != nil {
-            try ReplacedFiles.trim(to: ReplacedFiles.maximumCount - 1, &files, logs: &logFiles)
+            try ReplacedFiles.trim(to: maximumReplacements - 1, &files, logs: &logFiles)
         }
         let file = try writeReceived(snapshot, didWrite: didWrite)
         try EpochFiles.announce(Int64(snapshot.zxid.epoch), after: last, in: &files)

@@ -12,8 +12,10 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
     /// deletes them instead of keeping them as `ReplacedFiles`. Initially zero, because an empty
     /// tree is not worth keeping either.
     var received = Zxid.zero
-    /// The logs that the last purge kept only for a learner.
+    /// The logs that the last purge kept only for a learner or a stream.
     var spared: [LogFile] = []
+    /// How many replacements leave their files behind.
+    package var maximumReplacements = ReplacedFiles.maximumCount
     let compression: SnapshotCompression
 
     package init(
@@ -57,7 +59,7 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
     /// checksum is right.
     ///
     /// - Parameters:
-    ///   - needed: the zxid after which a learner still needs the log. Those logs are kept too, as
+    ///   - needed: the zxid after which a learner or a stream still needs the log. Those logs are kept too, as
     ///     long as more space is free than they take, and enough for two more snapshots and logs.
     ///   - freeBytes: the free space on the log's disk.
     ///   - retention: keeps older snapshots and logs too.
@@ -68,18 +70,33 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
         retaining retention: (Retention, Retention.Conditions)? = nil
     ) throws(StorageError) -> Bool {
         precondition(count > 0, "a purge leaves at least one snapshot")
-        try ReplacedFiles.purge(&files)
-        if logFiles.directory != files.directory { try ReplacedFiles.purge(&logFiles) }
-        let snapshots = SnapshotFile.sorted(try files.list())
+        let (entries, logEntries) = (try files.list(), try logFiles.list())
+        let (snapshots, logs) = (SnapshotFile.sorted(entries), LogFile.sorted(logEntries))
         let kept = newestIntact(count, of: snapshots)
         whole = kept
-        guard kept.count == count, var oldest = kept.last?.zxid else { return false }
-        let logs = LogFile.sorted(try logFiles.list())
-        var isShortOfSpace = false
+        let first = snapshots.first?.zxid ?? .zero
+        var oldest = kept.count == count ? kept[count - 1].zxid : first
+        var (isShortOfSpace, retained) = (false, Set<String>())
         if let (retention, conditions) = retention, retention.isEnabled {
+            // Files that a leader's snapshot has replaced are the oldest part of the history.
+            let older = entries.compactMap { SnapshotFile(replaced: $0) }.filter { $0.zxid < first }
+                .sorted { $0.zxid < $1.zxid }
+            let olderLogs = logEntries.compactMap { LogFile(replaced: $0) }.filter {
+                $0.zxid <= first
+            }.sorted { $0.zxid < $1.zxid }
             (oldest, isShortOfSpace) = retention.start(
-                among: snapshots, upTo: oldest, logs, conditions, in: logFiles)
+                among: older + snapshots, upTo: oldest, olderLogs + logs, conditions, in: logFiles)
+            if oldest < first {
+                retained.formUnion(older.filter { $0.zxid >= oldest }.map(\.name))
+                retained.formUnion(
+                    LogFile.after(oldest, in: olderLogs, checkpoints: []).map(\.name))
+            }
         }
+        try ReplacedFiles.purge(&files, retaining: retained)
+        if logFiles.directory != files.directory {
+            try ReplacedFiles.purge(&logFiles, retaining: retained)
+        }
+        guard kept.count == count else { return isShortOfSpace }
         for snapshot in snapshots where snapshot.zxid < oldest {
             try files.remove(snapshot.name)
         }
@@ -90,15 +107,6 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
         if freeBytes < max(reserve, spared.reduce(0) { $0 + $1.size }) { spared = [] }
         for log in obsolete.dropLast(spared.count) { try logFiles.remove(log.name) }
         return isShortOfSpace
-    }
-
-    /// Deletes the history that a `Retention` has kept, because the disk is full.
-    ///
-    /// - Returns: whether any files were deleted.
-    package mutating func dropRetained(keeping count: Int) throws(StorageError) -> Bool {
-        let before = try files.list().count + logFiles.list().count
-        try purge(keeping: count)
-        return try files.list().count + logFiles.list().count < before
     }
 
     /// Up to `count` snapshots with the right checksum, the newest first.

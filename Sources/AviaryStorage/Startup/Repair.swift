@@ -66,7 +66,7 @@ package struct Repair: Sendable {
         // files that the first attempt saved.
         if !isRestart {
             try ReplacedFiles.trim(
-                to: ReplacedFiles.maximumCount - 1, &store.files, logs: &store.logFiles)
+                to: store.maximumReplacements - 1, &store.files, logs: &store.logFiles)
         }
         let replaced = try ReplacedFiles.replaceAll(&store.files, logs: &store.logFiles)
         try EpochFiles.reset(accepted: acceptedEpoch, in: &store.files)

@@ -150,6 +150,9 @@ package struct BackupCommand: AsyncParsableCommand {
             }
             try target.complete()
         } catch {
+            for (name, _) in BackupFolder.earlierHistories(in: target.temporaryPath) {
+                try? BackupFolder.removeBackup("\(target.temporaryPath)/\(name)")
+            }
             target.abandon(inner: Recovery.versionDirectory)
             if error is ExitCode || error is ValidationError { throw error }
             if let error = error as? StorageError, error.isDamage, source != nil {
@@ -198,13 +201,29 @@ package struct BackupCommand: AsyncParsableCommand {
         var backup = Backup(settings)
         var copy = try create(target)
         let marked = try SelfContainedMark.end(in: files)
+        var confirmation = try SelfContainedMark.confirmation(in: files)
+        let began = Clock.wallMilliseconds
         let tree = try backup.make(of: files, logs: logs, to: &copy) {
             Clock.sleep(milliseconds: 50)
         }
         try SelfContainedMark.check(tree.lastProcessedZxid, reaches: marked, in: files)
         let verdict = tree.lastProcessedZxid < applied ? .outOfSync : state
+        // A standalone server's files are all that there is. A member may lag behind its leader.
+        if marked == nil, let configuration = directories.configuration,
+            configuration.ensemble == nil
+        {
+            confirmation = Checkpoint(tree.lastProcessedZxid, milliseconds: began)
+        }
         try SelfContainedMark.write(
-            upTo: tree.lastProcessedZxid, remark: verdict.rawValue, in: &copy)
+            upTo: tree.lastProcessedZxid, remark: verdict.rawValue, confirmation: confirmation,
+            in: &copy)
+        for (name, _) in BackupFolder.earlierHistories(in: directories.dataDir) where all {
+            let inner = "\(name)/\(Recovery.versionDirectory)"
+            var earlier = try BackupFolder.open("\(target.temporaryPath)/\(inner)")
+            try Backup.copyUnchanged(
+                Place.open("\(directories.dataDir)/\(inner)", progress), to: &earlier)
+            try NewDirectory.syncParent(of: earlier.directory)
+        }
         var names = backup.epochs
         if let members = try FormerMembersFile(in: directories.outerDataDir).latest(with: files) {
             try members.save(to: &copy)

@@ -97,18 +97,15 @@ struct BackupFreshness {
     }
 
     /// Warns on standard error if the backup may lack writes from before it was taken.
-    ///
-    /// - Parameter asked: the time to restore, in milliseconds since 1970.
-    func warn(restoring asked: Int64? = nil) {
+    func warn() {
         for directory in divergedHistories {
             writeToStandardError(
                 "aviary: warning: the ensemble was restored or replaced while this backup ran; its earlier "
                     + "data is in \(directory)\n")
         }
-        let isDoubtful = state == .unknown && asked.map { $0 > time?.milliseconds ?? .min } == true
-        guard state == .outOfSync || isDoubtful else { return }
+        guard state == .outOfSync else { return }
         writeToStandardError(
-            "aviary: warning: the backup's member \(isDoubtful ? "may not have been" : "was not") in sync with a "
+            "aviary: warning: the backup's member was not in sync with a "
                 + "quorum, so writes after its last transaction, \(last)\(time.map { " of \($0.text)" } ?? ""), "
                 + "may be missing\n")
     }

@@ -24,18 +24,21 @@ struct VerifyDataCommand: ParsableCommand {
         discussion: """
             Recovers the directory in memory with the code that a server starts with, and changes \
             nothing: a repair that a start would make, such as truncating a torn log, is only \
-            reported. A server may be running; then the last log may look torn for a moment.
+            reported. A server may be running; then the last log may look torn for a moment. Of a backup, \
+            it reads all files, and lists the times that they can restore.
 
             With --json there is one object: starts, directory, and either snapshot, logs (name, \
             transactions), lastZxid, nodes, ephemerals, containers, ttls, dataBytes, sessions, \
-            digest, repairs, notes, a member's members, a backup's inSync and lastTime, or message, file, offset.
+            digest, repairs, notes, a member's members, a backup's inSync and lastTime, or message, file, offset. \
+            A backup also has restorable (directory, from, to) and damage.
 
             Examples:
               aviary data verify /var/lib/aviary
               aviary data verify /etc/zookeeper/conf/zoo.cfg
               aviary data verify /var/lib/aviary --log-dir /var/log/aviary --json
 
-            Exit status: 0 a server would start; 1 it would not, or needs a repair from its peers; \
+            Exit status: 0 a server would start; 1 it would not, or needs a repair from its peers, \
+            or a backup has damaged files; \
             2 wrong usage, the transaction log was not found, or the files cannot be read.
             """)
 
@@ -54,10 +57,12 @@ struct VerifyDataCommand: ParsableCommand {
         let output = Output()
         let progress = Progress()
         defer { progress.finish() }
+        var ranges: BackupRanges?
         do throws(StorageError) {
             let directories = try ServerDirectories(dataDir, logDir: logDir)
             let files = try Place.open(try directories.snapshots(), progress)
             let logs = try Place.open(try directories.logs(), progress)
+            ranges = try BackupRanges(directories, progress)
             var start = StartupDryRun(directories)
             let tree = try dryRunStartup(&start, files, logs)
             try directories.requireLog()
@@ -68,17 +73,24 @@ struct VerifyDataCommand: ParsableCommand {
             let freshness = try BackupFreshness(
                 last: tree.lastProcessedZxid, snapshots: files, logs: logs)
             freshness?.warn()
-            report(start, tree.snapshot, freshness, notes: notes, output)
+            report(start, tree.snapshot, freshness, ranges, notes: notes, output)
         } catch {
             progress.finish()
             if error.code == .failed || error.code == .inUse || !json {
+                if !json { ranges?.print(to: output) }
+                output.flush()
                 throw ToolExit.because(error)
             }
-            output.json { refuse(error, &$0) }
+            output.json { refuse(error, ranges, &$0) }
             try output.finish()
             throw ToolExit.found
         }
         try output.finish()
+        if ranges?.hasNewDamage == true {
+            throw ToolExit.found(
+                "the latest state is intact, but other files of the backup are damaged; check its disk"
+            )
+        }
     }
 
     /// Retries once, because files may briefly look damaged while a server writes them.
@@ -128,6 +140,7 @@ struct VerifyDataCommand: ParsableCommand {
 
     private func report(
         _ start: StartupDryRun, _ snapshot: TreeSnapshot, _ freshness: BackupFreshness?,
+        _ ranges: BackupRanges?,
         notes: [String], _ output: Output
     ) {
         let (recovery, members) = (start.recovery, start.member?.membership.committed.ids)
@@ -139,6 +152,7 @@ struct VerifyDataCommand: ParsableCommand {
                 json.add("starts", true)
                 write(recovery, snapshot, summary, notes, &json)
                 freshness?.write(to: &json)
+                ranges?.write(to: &json)
                 if let members { json.add("members", members) }
                 json.endObject()
             }
@@ -156,6 +170,7 @@ struct VerifyDataCommand: ParsableCommand {
         output.line("  digest     0x\(String(snapshot.digest, radix: 16))")
         if let members { output.line("  members    \(members.listed)") }
         if let freshness { output.line(freshness.line) }
+        ranges?.print(to: output)
         for repair in recovery.repairs { output.line("  first      \(repair.order)") }
         for note in notes { output.line("  note       \(note)") }
     }
@@ -186,13 +201,14 @@ struct VerifyDataCommand: ParsableCommand {
         json.add("notes", notes)
     }
 
-    private func refuse(_ error: StorageError, _ json: inout JSONWriter) {
+    private func refuse(_ error: StorageError, _ ranges: BackupRanges?, _ json: inout JSONWriter) {
         json.beginObject()
         json.add("starts", false)
         json.add("directory", dataDir)
         json.add("message", error.message)
         if let file = error.file { json.add("file", file) }
         if let offset = error.offset { json.add("offset", offset) }
+        ranges?.write(to: &json)
         json.endObject()
     }
 }

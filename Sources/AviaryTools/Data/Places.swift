@@ -54,9 +54,11 @@ struct Place: Hashable {
     }
 
     static func open(
-        _ directory: String, _ progress: Progress
+        _ directory: String, replacement: Int? = nil, _ progress: Progress
     ) throws(StorageError) -> ServerFiles {
-        ReadOnlyFiles(try PosixFiles(reading: directory)) { progress.didRead($0) }
+        ReadOnlyFiles(try PosixFiles(reading: directory), replacement: replacement) {
+            progress.didRead($0)
+        }
     }
 }
 

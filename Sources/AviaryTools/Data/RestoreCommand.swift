@@ -23,6 +23,7 @@ package struct RestoreCommand: ParsableCommand {
 
             --to-time selects the state before the first transaction, in zxid order, with a later \
             time. A time after the backup restores all of it, with a warning. \
+            `aviary data verify BACKUP` lists the times that it can restore, and \
             `aviary log BACKUP` shows zxids and times. Only a backup made with --all goes back \
             before its newest snapshot. Apache's snapshots are fuzzy: if one holds transactions after \
             the target, an older one is needed.
@@ -35,8 +36,8 @@ package struct RestoreCommand: ParsableCommand {
             backup's, if its zoo.cfg is an older one of the same ensemble. The output names them.
 
             With --json there is one object: directory, written, snapshot (what it began with), \
-            replayed, lastZxid, lastTime (if a log has it), toTime (as it was understood), epoch (null with --keep-zxid), nodes, ephemerals, containers, ttls, \
-            dataBytes, sessions, digest, droppedSessions, droppedEphemerals, epochs, inSync, notes, and members if known.
+            replayed, lastZxid, lastTime (if a log has it), toTime (as it was understood), exact (with toTime), epoch (null with --keep-zxid), nodes, ephemerals, containers, ttls, \
+            dataBytes, sessions, digest, droppedSessions, droppedEphemerals, epochs, inSync, notes, advice, and members if known.
 
             Examples:
               aviary restore /backup/2026-11-21 /var/lib/aviary
@@ -107,7 +108,6 @@ package struct RestoreCommand: ParsableCommand {
 
     private func settings() throws(StorageError) -> Restoration.Settings {
         var settings = Restoration.Settings(recovery: .tools)
-        settings.target = point.target
         if let subtree {
             settings.subtree = try Subtree(path: subtree.path, newPath: newPath?.path)
         }
@@ -124,19 +124,27 @@ package struct RestoreCommand: ParsableCommand {
             let server = try RestoredDirectory.emptyTarget(newDir)
             let target = RestoredDirectory(dataDir: server.dataDir)
             let source = try ServerDirectories(backup, logDir: point.logDir)
-            try source.requireLog()
-            let files = try Place.open(try source.snapshots(), progress)
-            let logs = try Place.open(try source.logs(), progress)
-            var restoration = Restoration(try settings())
+            let chosen = try RestoreSource(point.target, in: source, progress)
+            let current = try Place.open(try source.snapshots(), progress)
+            let files = try chosen.history.snapshots(progress)
+            let logs = try chosen.history.logs(progress)
+            var settings = try settings()
+            settings.target = chosen.target
+            var restoration = Restoration(settings)
             var tree = try point.prepare(&restoration, snapshots: files, logs: logs)
             let last = tree.lastProcessedZxid
             progress.finish()
-            try point.warnIfTimeIsNotReached(
-                reached: last, snapshots: files, logs: logs, in: try source.snapshots())
+            try point.warnIfStale(reached: last, snapshots: files, logs: logs)
             let time = try LogCursor.time(of: last, in: logs)
-            let epoch = keepZxid ? nil : try target.chooseEpoch(named: epoch, files, logs)
+            // Clients may have seen either history.
+            let epoch =
+                keepZxid
+                ? nil
+                : try max(
+                    target.chooseEpoch(named: epoch, files, logs),
+                    target.chooseEpoch(named: epoch, current, Place.open(source.logs(), progress)))
             if let epoch { tree.beginEpoch(epoch) }
-            let members = try members(of: server, source, files, logged: tree.loggedMembers)
+            let members = try members(of: server, source, current, logged: tree.loggedMembers)
             let epochs =
                 dryRun
                 ? try Restoration.epochFiles(epoch: epoch, epochsFrom: files)
@@ -146,6 +154,7 @@ package struct RestoreCommand: ParsableCommand {
             var result = Result(
                 restoration, tree.snapshot, last, time, epoch, members, epochFiles: epochs)
             result.freshness = try BackupFreshness(last: last, snapshots: files, logs: logs)
+            result.isExact = chosen.isExact
             report(result, output)
         } catch {
             progress.finish()
@@ -171,6 +180,10 @@ package struct RestoreCommand: ParsableCommand {
 
     // MARK: Output
 
+    private static let advice =
+        "if writes were lost, restart the applications that remember node versions or sequence numbers, "
+        + "such as Kafka, Solr, Helix and ClickHouse"
+
     private struct Result {
         let restoration: Restoration
         let snapshot: TreeSnapshot
@@ -184,6 +197,7 @@ package struct RestoreCommand: ParsableCommand {
         let summary: TreeSummary
         let notes: [String]
         var freshness: BackupFreshness?
+        var isExact = true
 
         init(
             _ restoration: Restoration, _ snapshot: TreeSnapshot, _ last: Zxid, _ time: Timestamp?,
@@ -233,6 +247,7 @@ package struct RestoreCommand: ParsableCommand {
         }
         if let freshness = result.freshness { output.line(freshness.line) }
         for note in result.notes { output.line("  note       \(note)") }
+        output.line("  then       \(Self.advice)")
     }
 
     private func write(_ result: Result, _ json: inout JSONWriter) {
@@ -244,7 +259,10 @@ package struct RestoreCommand: ParsableCommand {
         json.add("replayed", restoration.recovery.replayed)
         json.add("lastZxid", result.last)
         if let time = result.time { json.add("lastTime", time.text) }
-        if let toTime = point.toTime { json.add("toTime", toTime.time.text) }
+        if let toTime = point.toTime {
+            json.add("toTime", toTime.time.text)
+            json.add("exact", result.isExact)
+        }
         if let epoch = result.epoch { json.add("epoch", epoch) } else { json.addNull("epoch") }
         json.add(result.summary)
         json.add("sessions", result.snapshot.sessions.count)
@@ -254,6 +272,7 @@ package struct RestoreCommand: ParsableCommand {
         json.add("epochs", result.epochFiles)
         result.freshness?.write(to: &json, withTime: false)
         json.add("notes", result.notes)
+        json.add("advice", Self.advice)
         if let members = result.members.members { json.add("members", members.ids) }
         json.endObject()
     }

@@ -48,34 +48,12 @@ struct RestorePoint: ParsableArguments {
         }
     }
 
-    /// Warns on standard error if `--to-time` is later than the backup, or the backup's member was
-    /// not in sync, because the restored state may then be older than requested.
-    ///
-    /// - Parameters:
-    ///   - last: the last transaction up to that time.
-    ///   - directory: the directory that holds the snapshots.
-    func warnIfTimeIsNotReached<Source: FileSystem & ~Copyable>(
-        reached last: Zxid, snapshots: borrowing Source, logs: borrowing Source,
-        in directory: String
+    /// Warns on standard error if the whole backup is restored, and may be stale.
+    func warnIfStale(
+        reached last: Zxid, snapshots: borrowing ServerFiles, logs: borrowing ServerFiles
     ) throws(StorageError) {
         guard last >= (try? SelfContainedMark.end(in: snapshots)) ?? last else { return }
-        try BackupFreshness(last: last, snapshots: snapshots, logs: logs)?.warn(
-            restoring: toTime?.milliseconds)
-        guard let asked = toTime?.milliseconds else { return }
-        // A backup writes its marker file last, so the marker's modification time is the time of
-        // the backup. A server removes the marker, so files without one are treated as current.
-        let taken = (try? Files.status(of: "\(directory)/\(SelfContainedMark.name)"))?.modified
-        let end = ((taken ?? Clock.now.wallMilliseconds / 1000) + 1) * 1000
-        guard asked > end else { return }
-        let reached = try LogCursor.time(of: last, in: logs)
-        guard asked > reached?.milliseconds ?? end else { return }
-        let reason = taken == nil ? "is in the future" : "is after the backup was taken"
-        let time =
-            reached.map { " of \($0.text)" }
-            ?? ", from before \(Timestamp(milliseconds: end).text)"
-        writeToStandardError(
-            "aviary: warning: \(Timestamp(milliseconds: asked).text) \(reason); the restored state "
-                + "ends with the last transaction, \(last)\(time)\n")
+        try BackupFreshness(last: last, snapshots: snapshots, logs: logs)?.warn()
     }
 
     /// Says on standard error how an ambiguous zxid or time was read.

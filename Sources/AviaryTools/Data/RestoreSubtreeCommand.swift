@@ -105,18 +105,16 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
         let progress = Progress()
         defer { progress.finish() }
         let directories = try ServerDirectories(source, logDir: point.logDir)
-        try directories.requireLog()
+        let chosen = try RestoreSource(point.target, in: directories, progress)
         var settings = Restoration.Settings(recovery: .tools)
-        settings.target = point.target
+        settings.target = chosen.target
         settings.subtree = try subtree()
         var restoration = Restoration(settings)
-        let files = try Place.open(try directories.snapshots(), progress)
-        let logs = try Place.open(try directories.logs(), progress)
+        let files = try chosen.history.snapshots(progress)
+        let logs = try chosen.history.logs(progress)
         let tree = try point.prepare(&restoration, snapshots: files, logs: logs)
         progress.finish()
-        try point.warnIfTimeIsNotReached(
-            reached: tree.lastProcessedZxid, snapshots: files, logs: logs,
-            in: try directories.snapshots())
+        try point.warnIfStale(reached: tree.lastProcessedZxid, snapshots: files, logs: logs)
         return tree.snapshot
     }
 

@@ -18,10 +18,7 @@ struct BackupFolder: ~Copyable {
     private let lock: DirectoryLock
 
     var current: String { "\(path)/\(Recovery.versionDirectory)" }
-    /// Where a snapshot is downloaded, until it is verified.
-    var incoming: String { "\(path)/\(Self.incomingName)" }
-
-    private static let incomingName = "incoming"
+    var incoming: String { "\(path)/\(Backup.incomingDirectory)" }
 
     /// - Throws: if another backup is running, or the directory holds anything but a continuous backup.
     init(_ path: String) throws(StorageError) {
@@ -32,7 +29,7 @@ struct BackupFolder: ~Copyable {
             throw StorageError(.failed, "cannot write to \(path): \(error.cause ?? error.finding)")
         }
         let other = (Files.names(in: files.directory) ?? []).first {
-            ![Recovery.versionDirectory, Self.incomingName, "lost+found"].contains($0)
+            ![Recovery.versionDirectory, Backup.incomingDirectory, "lost+found"].contains($0)
                 && Self.ending(of: $0) == nil
         }
         let inner = "\(files.directory)/\(Recovery.versionDirectory)"
@@ -61,6 +58,8 @@ struct BackupFolder: ~Copyable {
         files.creationMode = 0o600
         return files
     }
+
+    func removeIncoming() throws(StorageError) { try Self.remove(incoming) }
 
     /// Empties `incoming`.
     func prepareIncoming() throws(StorageError) -> PosixFiles {
@@ -95,10 +94,7 @@ struct BackupFolder: ~Copyable {
     /// - Returns: their directories.
     func removeHistories(endedBefore milliseconds: Int64) throws(StorageError) -> [String] {
         let limit = Timestamp(milliseconds: milliseconds).forFileNames
-        let old = (Files.names(in: path) ?? []).filter { name in
-            Self.ending(of: name).map { $0 != .diverged } == true
-                && name.suffix(limit.count) < limit
-        }.map { "\(path)/\($0)" }
+        let old = expendableHistories.filter { $0.suffix(limit.count) < limit }
         for directory in old { try Self.removeBackup(directory) }
         return old
     }
@@ -109,11 +105,35 @@ struct BackupFolder: ~Copyable {
         try remove(directory)
     }
 
+    /// The histories that were set aside in a backup's directory, oldest first.
+    static func earlierHistories(in path: String) -> [(name: String, ending: Ending)] {
+        (Files.names(in: path) ?? []).compactMap { name in ending(of: name).map { (name, $0) } }
+            .filter { Files.exists("\(path)/\($0.name)/\(Recovery.versionDirectory)") }
+            .sorted { $0.name.suffix(timeLength) < $1.name.suffix(timeLength) }
+    }
+
+    /// The directories of the earlier histories that may be deleted, oldest first.
+    var expendableHistories: [String] {
+        Self.earlierHistories(in: path).filter { $0.ending != .diverged }.map {
+            "\(path)/\($0.name)"
+        }
+    }
+
+    /// When a history was last set aside, in milliseconds since 1970.
+    var lastGap: Int64? {
+        guard let name = Self.earlierHistories(in: path).last?.name else { return nil }
+        var text = Array(name.suffix(Self.timeLength))
+        for (index, separator) in zip([4, 7, 13, 16], "--::") { text.insert(separator, at: index) }
+        return Timestamp(String(text))?.milliseconds
+    }
+
+    /// The length of `Timestamp.forFileNames`.
+    private static let timeLength = 16
+
     /// The diverged histories beside a backup's `version-2`.
     static func diverged(beside directory: String) -> [String] {
-        let parent = "\(directory)/.."
-        return (Files.names(in: parent) ?? []).filter { ending(of: $0) == .diverged }
-            .compactMap { Files.canonical("\(parent)/\($0)") }
+        earlierHistories(in: "\(directory)/..").filter { $0.ending == .diverged }
+            .compactMap { Files.canonical("\(directory)/../\($0.name)") }
     }
 
     private static func ending(of name: String) -> Ending? {

@@ -21,7 +21,11 @@ final class ContinuousBackup: FeedConsumer {
     /// Why the current history cannot go on; nil while it can.
     private var ending: BackupFolder.Ending?
     private var download: SnapshotDownload?
-    private var compaction: BackupCompaction?
+    private var upkeep: BackupUpkeep?
+    private var nextUpkeep = ContinuousClock.now
+    private var scanner = HistoryScanner()
+    private var space = BackupSpace()
+    private var status = BackupStatus()
     /// The newest snapshot, when it was written, and the size of the log after it.
     private var snapshot = (bytes: 0, milliseconds: Int64(0), logBytes: 0)
 
@@ -49,10 +53,9 @@ final class ContinuousBackup: FeedConsumer {
                 ending = .damaged
                 report("damaged", "the backup begins again with a new snapshot: \(error.finding)")
             } catch let error as StorageError where error.isOutOfSpace {
-                await compaction?.waitUntilEnded()
-                guard !Task.isCancelled, try freeSpace() else { throw error }
+                guard try await recoverFromFullDisk() else { throw error }
             }
-            await compaction.take()?.waitUntilEnded()
+            await upkeep.take()?.waitUntilEnded()
             log = nil
             lock = nil
             download = nil
@@ -68,13 +71,14 @@ final class ContinuousBackup: FeedConsumer {
                 .corrupt, "\(folder.current)/\(SelfContainedMark.name) has no cursor")
         }
         let resumed = try BackupLog(resuming: files, from: marked)
-        guard let newest = try BackupCompaction.store(in: folder.current).newest() else {
+        guard let newest = try BackupUpkeep.store(in: folder.current).newest() else {
             throw StorageError(.missing, "\(folder.current) has no snapshot")
         }
         let seconds = (try? Files.status(of: "\(folder.current)/\(newest.name)").modified) ?? 0
         snapshot = (newest.bytes, seconds * 1000, newest.logBytes)
         report("ready", "\(folder.path) holds everything up to \(resumed.lastZxid)")
         log = consume resumed
+        (status.lastGap, nextUpkeep) = (folder.lastGap ?? 0, .now)
     }
 
     // MARK: The stream
@@ -89,10 +93,19 @@ final class ContinuousBackup: FeedConsumer {
             if log?.pendingBytes ?? 0 >= Self.maximumPendingBytes { try commit(isCurrent: false) }
         case .progress(_, let mark):
             guard let next = mark.cursor else { break }
-            if let download = download.take() { try install(download, at: next) }
-            log?.advance(to: next)
+            if let download = download.take() {
+                try install(download, at: next, takenAt: mark.timeMilliseconds)
+            }
+            log?.advance(
+                to: next, confirmedAt: mark.confirmedMilliseconds.flatMap { $0 > 0 ? $0 : nil })
             try commit(isCurrent: mark.isCurrent)
-            if let time = mark.timeMilliseconds { connection.confirm(timeMilliseconds: time) }
+            status.end = log?.completeUntil ?? 0
+            // A server that confirms nothing expects only its own time back.
+            if mark.confirmedMilliseconds != nil {
+                connection.send(status.bytes)
+            } else if let time = mark.timeMilliseconds {
+                connection.send(ByteBuffer(integer: time))
+            }
         case .change, .error: throw FeedDecoder.Unreadable()
         }
         return true
@@ -104,65 +117,96 @@ final class ContinuousBackup: FeedConsumer {
         if log?.pendingBytes ?? 0 > 0 { try commit(isCurrent: false) }
     }
 
-    private func install(_ download: SnapshotDownload, at cursor: FeedCursor) throws {
-        if let problem = try download.finish(at: cursor) {
+    private func install(_ download: SnapshotDownload, at cursor: FeedCursor, takenAt: Int64?)
+        throws
+    {
+        if let problem = try download.finish(at: cursor, takenAt: takenAt) {
             report("retrying", "the downloaded snapshot is unusable: \(problem)")
             throw FeedDecoder.Unreadable()
         }
         if let aside = try folder.install(after: ending ?? .gap) {
             report("setAside", "the earlier backup is now in \(aside)")
         }
-        ending = nil
+        (ending, scanner, status) = (nil, HistoryScanner(), BackupStatus())
         try resume()
     }
 
-    /// - Parameter isCurrent: whether the backup has all that its member had a moment ago.
+    /// - Parameter isCurrent: whether the backup has all that the leader had a moment ago.
     private func commit(isCurrent: Bool) throws(StorageError) {
         let state: BackupFreshness.State = isCurrent ? .inSync : .unknown
         try log?.commit(remark: state.rawValue)
-        if let compaction, let result = compaction.result {
-            self.compaction = nil
-            try compacted(at: compaction.zxid, wasShortOfSpace: try result.get())
+        if let result = upkeep?.result {
+            let outcome = try result.get()
+            try finishUpkeep(outcome, snapshotAt: upkeep.take()?.zxid)
         }
         let now = Clock.wallMilliseconds
-        let isDue = BackupCompaction.isDue(
+        let isDue = BackupUpkeep.isSnapshotDue(
             logBytes: snapshot.logBytes, snapshotBytes: snapshot.bytes,
             ageMilliseconds: now - snapshot.milliseconds, keep: keep,
             diskBytes: Files.space(at: folder.path)?.size ?? .max)
-        guard isDue, compaction == nil, let last = log?.lastZxid else { return }
-        try log?.roll()
-        compaction = BackupCompaction(of: folder.current, upTo: last, keep: keep)
-        (snapshot.milliseconds, snapshot.logBytes) = (now, 0)
+        guard isDue || nextUpkeep <= .now, upkeep == nil, let last = log?.lastZxid else { return }
+        if isDue {
+            try log?.roll()
+            (snapshot.milliseconds, snapshot.logBytes) = (now, 0)
+        }
+        upkeep = BackupUpkeep(of: folder.current, upTo: isDue ? last : nil, keep: keep, scanner)
     }
 
     // MARK: Old files
 
-    private func compacted(at zxid: Zxid, wasShortOfSpace: Bool) throws(StorageError) {
-        snapshot.bytes = try BackupCompaction.store(in: folder.current).newest()?.bytes ?? 0
-        report("snapshot", "verified the backup, and added a snapshot of \(zxid)")
-        if wasShortOfSpace { report("diskLow", Self.earlyDeletion) }
-        let limit = Clock.wallMilliseconds - keep.milliseconds
+    private func finishUpkeep(_ outcome: BackupUpkeep.Outcome, snapshotAt zxid: Zxid?)
+        throws(StorageError)
+    {
+        let (times, limit) = (outcome.times, Clock.wallMilliseconds - keep.milliseconds)
+        (scanner, nextUpkeep) = (outcome.scanner, .now + BackupUpkeep.scrubInterval(keep: keep))
+        if times.damage.count > status.damagedFiles {
+            for damage in times.damage { report("damagedFile", damage.description) }
+        }
+        status.damagedFiles = Int64(times.damage.count)
+        status.start = times.unbrokenSince ?? times.latest?.since ?? 0
+        let oldest = times.ranges.first?.lowerBound ?? status.start
+        status.isShortened = try log?.pruneCheckpoints(isTooShort: oldest > limit) ?? false
+        guard let zxid else { return }
+        snapshot.bytes = try BackupUpkeep.store(in: folder.current).newest()?.bytes ?? 0
+        let verified = times.damage.isEmpty ? "the backup" : "the latest state"
+        report(
+            "snapshot",
+            "verified \(verified), and added a snapshot of \(zxid); it can restore \(times.summary)"
+        )
         for directory in try folder.removeHistories(endedBefore: limit) {
             report("deleted", "deleted \(directory), which is older than --keep")
         }
+        if let disk = Files.space(at: folder.path),
+            Retention.shortage(disk, reserve: 4 * snapshot.bytes) > 0
+        {
+            _ = try makeRoom(for: snapshot.bytes)
+        }
     }
 
-    private static let earlyDeletion =
-        "the disk is filling, so less history is kept than --keep asks"
-
-    /// - Returns: false if nothing is left that the latest state does not need.
-    private func freeSpace() throws(StorageError) -> Bool {
+    /// - Returns: false if no deletion can make room.
+    private func recoverFromFullDisk() async throws(StorageError) -> Bool {
+        await upkeep?.waitUntilEnded()
+        let needsSnapshot = upkeep?.zxid != nil || ending != nil
+        download = nil
+        try folder.removeIncoming()
+        if await BackupSpace.waitForRoom(at: folder.path) || Task.isCancelled { return true }
         guard ending != .damaged, ending != .diverged, Files.exists(folder.current) else {
             return false
         }
-        var store = try BackupCompaction.store(in: folder.current)
-        if try folder.removeHistories(endedBefore: Clock.wallMilliseconds).isEmpty,
-            try !store.dropRetained(keeping: BackupCompaction.minimumSnapshots)
-        {
-            return false
+        return try makeRoom(for: BackupSpace.minimumBytes + (needsSnapshot ? snapshot.bytes : 0))
+    }
+
+    private func makeRoom(for byteCount: Int) throws(StorageError) -> Bool {
+        switch try space.makeRoom(for: byteCount, in: folder) {
+        case .deleted:
+            report("diskLow", "the disk is filling, so less history is kept than --keep asks")
+            nextUpkeep = .now
+        case .contested:
+            report(
+                "waiting", "another program is filling the disk, so deleting history would not help"
+            )
+        case .exhausted: return false
         }
-        try store.removeLogsBeforeSnapshots()
-        report("diskLow", Self.earlyDeletion)
         return true
     }
 
@@ -198,7 +242,7 @@ private final class SnapshotDownload {
     /// Verifies the snapshot, and makes its directory a continuous backup.
     ///
     /// - Returns: what is wrong with the snapshot; nil if it is intact.
-    func finish(at cursor: FeedCursor) throws(StorageError) -> String? {
+    func finish(at cursor: FeedCursor, takenAt: Int64?) throws(StorageError) -> String? {
         let name = "snapshot.\(cursor.zxid.hexadecimal)"
         try files.sync(Self.temporaryName)
         try files.rename(Self.temporaryName, to: name)
@@ -212,7 +256,8 @@ private final class SnapshotDownload {
             throw error
         }
         try BackupLog.begin(
-            at: cursor, remark: BackupFreshness.State.inSync.rawValue, in: &files)
+            at: cursor, takenAt: takenAt, remark: BackupFreshness.State.unknown.rawValue, in: &files
+        )
         return nil
     }
 }

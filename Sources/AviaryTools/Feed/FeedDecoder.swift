@@ -19,6 +19,8 @@ struct FeedDecoder {
         let cursor: FeedCursor?
         let timeMilliseconds: Int64?
         let isCurrent: Bool
+        /// When the leader had nothing after the cursor; 0 if it has not said so. Nil from a 0.5.0 server.
+        let confirmedMilliseconds: Int64?
     }
 
     /// The bytes are not a stream's.
@@ -30,6 +32,7 @@ struct FeedDecoder {
         let bytes: Int?
         let timeMilliseconds: Int64?
         let current: Bool?
+        let confirmedMilliseconds: Int64?
         let error: String?
         let message: String?
     }
@@ -83,7 +86,8 @@ struct FeedDecoder {
         case "progress":
             let progress = Progress(
                 cursor: line.cursor == nil ? nil : try cursor(line.cursor),
-                timeMilliseconds: line.timeMilliseconds, isCurrent: line.current == true)
+                timeMilliseconds: line.timeMilliseconds, isCurrent: line.current == true,
+                confirmedMilliseconds: line.confirmedMilliseconds)
             return .progress(line: text, progress)
         case "error":
             let kind = line.error.flatMap(FeedError.Kind.init) ?? .behind

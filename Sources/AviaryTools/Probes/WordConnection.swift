@@ -23,6 +23,8 @@ struct WordConnection: Sendable {
             }
             return try await loop.submit {
                 let inbox = Inbox()
+                // Small reads let the server see a slow consumer's progress.
+                try channel.syncOptions?.setOption(.maxMessagesPerRead, value: 1)
                 try channel.pipeline.syncOperations.addHandler(inbox)
                 return WordConnection(
                     channel: channel, inbox: NIOLoopBound(inbox, eventLoop: loop),
@@ -61,11 +63,6 @@ struct WordConnection: Sendable {
         lacksSASL
             ? "; this server runs an earlier release, which takes only --auth or a certificate here"
             : ""
-    }
-
-    /// Confirms that everything up to a progress mark's time is durable.
-    func confirm(timeMilliseconds: Int64) {
-        send(ByteBuffer(integer: timeMilliseconds))
     }
 
     func close() { channel.close(promise: nil) }

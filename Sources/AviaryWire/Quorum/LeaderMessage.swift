@@ -39,6 +39,8 @@ package enum LeaderMessage: Hashable, Sendable {
     /// The members that are known to support Keeper's extensions. Sent only to learners that have
     /// reported their own support.
     case extensions(supporters: [ServerID])
+    /// The leader's clock, in milliseconds since 1970, when a backup's sync arrived.
+    case clock(Int64)
     /// A packet type that a learner does not handle.
     case unknown(type: Int32)
 
@@ -86,6 +88,7 @@ package enum LeaderMessage: Hashable, Sendable {
                 return .revalidated(session, isValid: try reader.readBool())
             }
         case .sync: self = .sync
+        case .clock: self = .clock(packet.zxid.rawValue)
         default: self = .unknown(type: packet.type)
         }
     }
@@ -124,6 +127,7 @@ package enum LeaderMessage: Hashable, Sendable {
         case .revalidated(let session, let isValid):
             QuorumPacket(.revalidate, .none, data: Self.data(session, isValid))
         case .sync: QuorumPacket(.sync, .zero)
+        case .clock(let time): QuorumPacket(.clock, Zxid(time))
         case .extensions(let supporters): QuorumPacket(.extensions, .none, servers: supporters)
         case .proposal, .commit, .unknown: nil
         }

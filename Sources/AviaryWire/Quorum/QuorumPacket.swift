@@ -51,6 +51,7 @@ package struct QuorumPacket: Hashable, Sendable {
         case treeLimit = 0x4156_0010
         case extensions = 0x4156_0011
         case reclaim = 0x4156_0012
+        case clock = 0x4156_0013
     }
 
     package var kind: Kind? { Kind(rawValue: type) }

@@ -25,9 +25,9 @@ package enum SyncPlan: Hashable, Sendable {
         package var log: [Proposal]?
         package var readsLog = false
         package var prefersSnapshots = true
-        /// See `LogSummary.holdsClients`. Such a learner is an Aviary server: it can truncate across
+        /// The learner holds clients, or retains history. It is an Aviary server: it can truncate across
         /// epochs, drops later snapshots, and asks for a snapshot if its log is too short.
-        package var learnerHoldsClients = false
+        package var learnerAvoidsSnapshot = false
 
         package init(last: Zxid, history: ProposalHistory) {
             self.last = last
@@ -76,7 +76,7 @@ package enum SyncPlan: Hashable, Sendable {
         let rest = Array(list[start...])
         let newest = list.last?.zxid ?? base
         if previous == learner || learner.beginsEpoch { return .diff(newest, rest) }
-        if leader.learnerHoldsClients { return .truncate(after: previous, rest) }
+        if leader.learnerAvoidsSnapshot { return .truncate(after: previous, rest) }
         // Do not truncate across epochs: the learner's history in an old epoch may diverge earlier
         // than its last zxid suggests (ZOOKEEPER-1154).
         guard let first = rest.first, first.zxid.epoch == learner.epoch else { return .snapshot }
@@ -90,7 +90,7 @@ package enum SyncPlan: Hashable, Sendable {
     private static func truncation(
         of learner: Zxid, after zxid: Zxid, then rest: [Proposal], _ leader: Leader
     ) -> SyncPlan {
-        if leader.prefersSnapshots, !leader.learnerHoldsClients, leader.last > learner {
+        if leader.prefersSnapshots, !leader.learnerAvoidsSnapshot, leader.last > learner {
             return .snapshot
         }
         return .truncate(after: zxid, rest)

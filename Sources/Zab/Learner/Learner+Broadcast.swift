@@ -40,7 +40,7 @@ extension Learner {
         case .digestMismatch:
             durable.condition = .suspect
             stepDown(.digestMismatch)
-        case .revalidated, .extensions: effects.append(.receivedFromLeader(message))
+        case .revalidated, .extensions, .clock: effects.append(.receivedFromLeader(message))
         case .sync:
             service.late.append((committed, message))
             applyCommitted(at: now, &durable, into: &effects)

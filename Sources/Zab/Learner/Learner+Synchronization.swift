@@ -305,7 +305,8 @@ extension Learner {
                 return stepDown(.leaderSilent)
             }
             serve(at: now, &durable, into: &effects)
-        case .ping, .confirm, .echo, .digestMismatch, .sync, .revalidated, .extensions, .unknown:
+        case .ping, .confirm, .echo, .digestMismatch, .sync, .revalidated, .extensions, .clock,
+            .unknown:
             break
         case .leaderInfo, .diff, .trunc, .snap: refuse(message)
         }

@@ -1,0 +1,66 @@
+import AviaryCommandLine
+import AviaryStorage
+import AviarySystem
+import AviaryText
+
+/// The times that each history of a backup can restore, as `data verify` prints them.
+struct BackupRanges {
+    /// Oldest first.
+    private var histories: [(source: SourceHistory, times: RestorableTimes)] = []
+
+    /// Reads all files. Returns nil for a server's directory.
+    init?(_ directories: ServerDirectories, _ progress: Progress) throws(StorageError) {
+        guard try SelfContainedMark.exists(in: PosixFiles(reading: directories.snapshots())) else {
+            return nil
+        }
+        for source in try SourceHistory.all(in: directories).reversed()
+        where source.replacement == nil {
+            var scanner = HistoryScanner()
+            histories.append(
+                (
+                    source,
+                    try scanner.scan(
+                        snapshots: source.snapshots(progress), logs: source.logs(progress))
+                ))
+        }
+    }
+
+    /// A history that was set aside for its damage has been dealt with.
+    var hasNewDamage: Bool {
+        histories.contains { !$0.times.damage.isEmpty && $0.source.kind != .setAside(.damaged) }
+    }
+
+    func print(to output: Output) {
+        for (source, times) in histories {
+            let ranges = times.ranges
+            for range in ranges {
+                var suffix = source.kind == .current ? "" : ", in \(source.name)"
+                if source.kind == .current, range == ranges.last, times.latest != nil {
+                    suffix =
+                        " (\(max(0, Clock.wallMilliseconds - range.upperBound) / 1000) s ago)"
+                        + (times.isConfirmed ? "" : "; whether more writes followed is unknown")
+                }
+                output.line("  restorable \(RestorableTimes.text(of: range))\(suffix)")
+            }
+            if ranges.isEmpty, source.kind == .current, times.latest != nil {
+                output.line("  restorable to the last zxid only; the times are unknown")
+            }
+            for damage in times.damage { output.line(output.bad("  damaged    \(damage)")) }
+        }
+    }
+
+    func write(to json: inout JSONWriter) {
+        json.beginArray("restorable")
+        for (source, times) in histories {
+            for range in times.ranges {
+                json.beginObject()
+                json.add("directory", source.name)
+                json.add("from", Timestamp(milliseconds: range.lowerBound).text)
+                json.add("to", Timestamp(milliseconds: range.upperBound).text)
+                json.endObject()
+            }
+        }
+        json.endArray()
+        json.add("damage", histories.flatMap { $0.times.damage.map(\.description) })
+    }
+}

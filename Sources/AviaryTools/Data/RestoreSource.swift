@@ -1,0 +1,122 @@
+import AviaryCommandLine
+import AviaryStorage
+import AviarySystem
+import AviaryText
+import AviaryWire
+
+/// The history that has the point to restore, and the transaction at that point.
+struct RestoreSource {
+    private typealias Candidate = (history: SourceHistory, zxids: [Zxid], times: RestorableTimes)
+
+    private(set) var history: SourceHistory
+    private(set) var target: Restoration.Target
+    /// False if the tree may differ from that at the requested time.
+    private(set) var isExact = true
+    private var warnings: [String] = []
+
+    /// Writes its warnings to standard error.
+    ///
+    /// - Throws: `missing` if no history has the time, or two disagree about it.
+    init(_ point: Restoration.Target, in source: ServerDirectories, _ progress: Progress)
+        throws(StorageError)
+    {
+        try source.requireLog()
+        let all = try SourceHistory.all(in: source)
+        (history, target) = (all[0], point)
+        switch point {
+        case .end: break
+        case .zxid(let zxid): try choose(zxid, among: all, progress)
+        case .time(let time): try choose(Timestamp(milliseconds: time), among: all, progress)
+        }
+        progress.finish()
+        if history.kind != .current { writeToStandardError("aviary: using \(history.name)\n") }
+        if history.replacement != nil {
+            warnings.append(
+                "a leader has replaced these files; their last transactions may not have been committed"
+            )
+        }
+        for warning in warnings { writeToStandardError("aviary: warning: \(warning)\n") }
+    }
+
+    private mutating func choose(_ zxid: Zxid, among all: [SourceHistory], _ progress: Progress)
+        throws(StorageError)
+    {
+        // Two ensembles can use the same zxids.
+        for candidate in all where candidate.kind != .setAside(.diverged) {
+            guard let oldest = try SnapshotFile.all(in: candidate.snapshots(progress)).first,
+                oldest.zxid <= zxid
+            else { continue }
+            history = candidate
+            return
+        }
+    }
+
+    private mutating func choose(
+        _ time: Timestamp, among all: [SourceHistory], _ progress: Progress
+    ) throws(StorageError) {
+        var candidates: [Candidate] = []
+        for history in all {
+            // Of a server's histories the newest counts, since it is the leader's.
+            if history.replacement != nil,
+                candidates.contains(where: {
+                    !$0.zxids.isEmpty || $0.times.ends(before: time.milliseconds)
+                })
+            {
+                continue
+            }
+            let (zxids, times) = try RestorableTimes.locate(
+                time.milliseconds, snapshots: history.snapshots(progress),
+                logs: history.logs(progress))
+            candidates.append((history, zxids, times))
+        }
+        let matches = candidates.filter { !$0.zxids.isEmpty }
+        guard let match = matches.first else {
+            return try chooseEnd(before: time, candidates, progress)
+        }
+        if matches.dropFirst().contains(where: {
+            $0.zxids != match.zxids || $0.history.kind == .setAside(.diverged)
+        }) {
+            let names = matches.map { "\($0.history.name) (at \($0.zxids[0]))" }.joined(
+                separator: " and ")
+            throw StorageError(
+                .missing,
+                "\(names) each cover \(time.text); name the one that you mean as the backup")
+        }
+        (history, target, isExact) = (match.history, .zxid(match.zxids[0]), match.zxids.count == 1)
+        for other in match.zxids.dropFirst() {
+            warnings.append(
+                "the clock was set back, and showed \(time.text) again; for that later state, use --to-zxid \(other)"
+            )
+        }
+    }
+
+    /// For a time outside all ranges.
+    private mutating func chooseEnd(
+        before time: Timestamp, _ candidates: [Candidate], _ progress: Progress
+    ) throws(StorageError) {
+        let times = candidates[0].times
+        guard let (last, since) = times.latest, let since, times.ends(before: time.milliseconds)
+        else {
+            let lines = candidates.flatMap {
+                ["\($0.history.name) can restore \($0.times.summary)"]
+                    + $0.times.damage.map(\.description)
+            }
+            throw StorageError(
+                .missing,
+                "the state at \(time.text) is unknown; choose another time, a zxid or another source\n  "
+                    + lines.joined(separator: "\n  "))
+        }
+        // A server removes the mark, so files without one are taken to be current.
+        let isBackup = try SelfContainedMark.exists(in: history.snapshots(progress))
+        (target, isExact) = (.end, !isBackup && time.milliseconds <= Clock.wallMilliseconds)
+        if isExact { return }
+        let reason =
+            !isBackup
+            ? "is in the future"
+            : "\(times.isConfirmed ? "is" : "may be") after the backup was taken"
+        warnings.append(
+            "\(time.text) \(reason); the restored state ends with the last transaction, \(last) of "
+                + Timestamp(milliseconds: since).text
+                + (isBackup ? ". The backup can restore \(times.summary)" : ""))
+    }
+}

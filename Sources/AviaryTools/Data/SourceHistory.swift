@@ -1,0 +1,44 @@
+import AviaryCommandLine
+import AviaryStorage
+import AviarySystem
+
+/// One unbroken history among the files of a backup or a server.
+struct SourceHistory {
+    enum Kind: Equatable {
+        case current
+        case setAside(BackupFolder.Ending)
+        /// The `ReplacedFiles` with this number.
+        case replaced(Int)
+    }
+
+    let kind: Kind
+    private let snapshotDirectory: String
+    private let logDirectory: String
+
+    /// The current history, and then the earlier ones, newest first. Naming a backup's `version-2`
+    /// leaves its other directories out.
+    static func all(in source: ServerDirectories) throws(StorageError) -> [SourceHistory] {
+        let (snapshots, logs) = (try source.snapshots(), try source.logs())
+        let replaced = try ReplacedFiles.numbers(PosixFiles(reading: snapshots)).reversed().map(
+            Kind.replaced)
+        return ([.current] + replaced).map {
+            SourceHistory(kind: $0, snapshotDirectory: snapshots, logDirectory: logs)
+        }
+            + BackupFolder.earlierHistories(in: source.dataDir).reversed().map { name, ending in
+                let directory = "\(source.dataDir)/\(name)/\(Recovery.versionDirectory)"
+                return SourceHistory(
+                    kind: .setAside(ending), snapshotDirectory: directory, logDirectory: directory)
+            }
+    }
+
+    var replacement: Int? { if case .replaced(let number) = kind { number } else { nil } }
+    var name: String { snapshotDirectory + (replacement.map { "/replaced.\($0).*" } ?? "") }
+
+    func snapshots(_ progress: Progress) throws(StorageError) -> ServerFiles {
+        try Place.open(snapshotDirectory, replacement: replacement, progress)
+    }
+
+    func logs(_ progress: Progress) throws(StorageError) -> ServerFiles {
+        try Place.open(logDirectory, replacement: replacement, progress)
+    }
+}

@@ -1,0 +1,73 @@
+import AviaryStorage
+import AviarySystem
+
+/// Gives up a continuous backup's oldest history when its disk fills, one snapshot at a time.
+struct BackupSpace {
+    enum Outcome {
+        case deleted
+        /// Another program has taken the space that was freed last, and would take this too.
+        case contested
+        /// All that may be deleted would not be enough.
+        case exhausted
+    }
+
+    /// Room for the small files, and for some log.
+    static let minimumBytes = 64 << 10
+    /// How long another program's use of the disk counts as temporary.
+    private static let patience = Duration.seconds(5)
+    private static let contestedPause = Duration.seconds(600)
+
+    /// At the last deletion: the space that the backup could use, and how much it freed.
+    private var last: (capacity: Int, freed: Int, at: ContinuousClock.Instant)?
+
+    /// - Returns: whether another program has freed space meanwhile.
+    static func waitForRoom(at path: String) async -> Bool {
+        let (before, deadline) = (freeBytes(at: path), ContinuousClock.now + patience)
+        while .now < deadline, !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(100))
+            if freeBytes(at: path) >= before + minimumBytes { return true }
+        }
+        return false
+    }
+
+    /// - Parameter byteCount: the free space that the next write needs.
+    mutating func makeRoom(for byteCount: Int, in folder: borrowing BackupFolder)
+        throws(StorageError) -> Outcome
+    {
+        let free = Self.freeBytes(at: folder.path)
+        let own = try Self.byteCount(in: folder, keeping: 0)
+        let expendable = try Self.byteCount(in: folder, keeping: BackupUpkeep.minimumSnapshots)
+        guard expendable > 0, free + expendable >= byteCount else { return .exhausted }
+        if let last, .now < last.at + Self.contestedPause,
+            last.capacity - (own + free) > max(last.freed / 2, Self.minimumBytes)
+        {
+            return .contested
+        }
+        if let oldest = folder.expendableHistories.first {
+            var store = try BackupUpkeep.store(in: "\(oldest)/\(Recovery.versionDirectory)")
+            if try !store.dropOldest(keeping: 1) { try BackupFolder.removeBackup(oldest) }
+        } else {
+            var store = try BackupUpkeep.store(in: folder.current)
+            guard try store.dropOldest(keeping: BackupUpkeep.minimumSnapshots) else {
+                return .exhausted
+            }
+        }
+        last = (own + free, own - (try Self.byteCount(in: folder, keeping: 0)), .now)
+        return .deleted
+    }
+
+    /// The size of the histories, without the newest `count` snapshots and their logs.
+    private static func byteCount(in folder: borrowing BackupFolder, keeping count: Int)
+        throws(StorageError) -> Int
+    {
+        var store = try BackupUpkeep.store(in: folder.current)
+        var total = try store.expendableBytes(keeping: count)
+        for directory in folder.expendableHistories {
+            store = try BackupUpkeep.store(in: "\(directory)/\(Recovery.versionDirectory)")
+            total += try store.expendableBytes(keeping: 0)
+        }
+        return total
+    }
+
+    private static func freeBytes(at path: String) -> Int { Files.space(at: path)?.free ?? 0 }
+}
