@@ -29,12 +29,11 @@ package struct ChildCounters: Sendable {
     /// The maximum number of requests in flight.
     private static let window = 16
 
-    /// Ten digits from this number on are more likely a Unix time than a sequence number.
-    private static let firstTimestamp: Int64 = 1_000_000_000
-
     private var wanted: [Path: Int64] = [:]
     /// The counters that the source has recorded.
     private var recorded: [Path: Int64] = [:]
+    /// For the other parents, the counters that their children's names suggest.
+    private var guessed: [Path: [Int64]] = [:]
 
     package init() {}
 
@@ -49,8 +48,8 @@ package struct ChildCounters: Sendable {
         guard let parent = path.parent else { return }
         let count = recorded[parent]
         want(count ?? 0, below: parent)
-        if let number = path.sequenceNumber, count == nil || number < Self.firstTimestamp {
-            want(number + 1, below: parent)
+        if count == nil, let number = path.sequenceNumber {
+            guessed[parent, default: []].append(number + 1)
         }
     }
 
@@ -65,11 +64,36 @@ package struct ChildCounters: Sendable {
         /// One line for each parent whose counter is advanced.
         package fileprivate(set) var notes: [String] = []
 
+        fileprivate private(set) var totalSteps = 0
+
+        fileprivate mutating func advance(_ parent: Path, from current: Int64, to wanted: Int64) {
+            guard wanted > current else { return }
+            let steps = Int(wanted - current)
+            advances.append((parent, steps))
+            totalSteps += steps
+            notes.append(
+                "Advancing the sequence counter of \(parent.shown) to \(wanted) creates and "
+                    + "deletes \(Words.count(steps, "temporary node")); --skip-counters omits that")
+        }
+
+        /// Takes the highest guess within the limit. A name may end in ten digits for other reasons.
+        fileprivate mutating func advance(
+            _ parent: Path, from current: Int64, toOneOf guesses: [Int64]
+        ) {
+            let limit = current + max(0, ChildCounters.maximumSteps - Int64(totalSteps))
+            advance(parent, from: current, to: guesses.filter { $0 <= limit }.max() ?? 0)
+            guard let highest = guesses.max(), highest > limit else { return }
+            notes.append(
+                "warning: a name below \(parent.shown) ends in \(highest - 1), but its counter is skipped, since the limit "
+                    + "is \(ChildCounters.maximumSteps) steps; if that is a sequential node, new ones will get lower numbers"
+            )
+        }
+
         /// Advances the counters. Call this once the nodes exist. Shows progress on a terminal.
         package func apply(_ zk: ZooKeeper) async throws(Failure) {
             let progress = Progress()
             defer { progress.finish() }
-            var left = advances.reduce(0) { $0 + $1.steps }
+            var left = totalSteps
             for (parent, steps) in advances {
                 do throws(ClientError) {
                     try await ChildCounters.advance(
@@ -89,34 +113,33 @@ package struct ChildCounters: Sendable {
     ///
     /// - Parameter created: the nodes that will be created first, each of which advances its parent's
     ///   counter by one.
-    /// - Throws: `WriteDryRun.Refusal` if that takes more than `maximumSteps`, or `ClientError`.
+    /// - Throws: `WriteDryRun.Refusal` if the recorded counters take more than `maximumSteps`, or `ClientError`.
     package func plan(afterCreating created: [Path], _ zk: ZooKeeper) async throws -> Plan {
         let newChildren = Dictionary(
             created.compactMap { $0 == .root ? nil : $0.parent.map { ($0, Int64(1)) } },
             uniquingKeysWith: +)
         let new = Set(created)
         var plan = Plan()
-        var parents = wanted.sorted { $0.key < $1.key }[...]
+        // Guesses get only the steps that the recorded counters leave.
+        var parents = (wanted.keys.sorted() + guessed.keys.filter { wanted[$0] == nil }.sorted())[
+            ...]
         while !parents.isEmpty {
-            let batch = parents.prefix(Self.window).map { ($0, $1, zk.submit(.exists($0))) }
+            let batch = parents.prefix(Self.window).map { ($0, zk.submit(.exists($0))) }
             parents = parents.dropFirst(batch.count)
-            for (parent, wanted, stat) in batch {
+            for (parent, stat) in batch {
                 guard
                     let live = try await stat.value?.createdChildren
                         ?? (new.contains(parent) ? 0 : nil)
                 else { continue }
                 let current = live + (newChildren[parent] ?? 0)
-                let steps = wanted - current
-                if steps > 0 {
-                    plan.advances.append((parent, Int(steps)))
-                    plan.notes.append(
-                        "Advancing the sequence counter of \(parent.shown) to \(wanted) creates and "
-                            + "deletes \(Words.count(Int(steps), "temporary node")); --skip-counters omits that"
-                    )
+                if let wanted = wanted[parent] {
+                    plan.advance(parent, from: current, to: wanted)
+                } else {
+                    plan.advance(parent, from: current, toOneOf: guessed[parent] ?? [])
                 }
             }
         }
-        let total = plan.advances.reduce(0) { $0 + $1.steps }
+        let total = plan.totalSteps
         if total > Self.maximumSteps, let most = plan.advances.max(by: { $0.steps < $1.steps }) {
             throw WriteDryRun.Refusal(
                 path: most.parent,

@@ -78,7 +78,7 @@ package struct WriteDryRun: Sendable {
         noteRequest(for: path, max(4 + dataByteCount, Self.byteCount(of: acl ?? [])) + 4)
     }
 
-    private static func byteCount(of acl: [ACL]) -> Int {
+    package static func byteCount(of acl: [ACL]) -> Int {
         acl.reduce(4) { $0 + 12 + $1.identity.scheme.bytes.count + $1.identity.id.bytes.count }
     }
 
@@ -104,6 +104,18 @@ package struct WriteDryRun: Sendable {
         for (parent, _) in counters?.advances ?? [] {
             try await tryWrite(nil, at: place(below: parent, newACLs), for: parent, &seen, zk)
         }
+    }
+
+    /// Whether a new node's ACL lets this login set its data.
+    package func maySetData(ofCreated path: Path, _ zk: ZooKeeper) async throws(ClientError) -> Bool
+    {
+        guard let (attributes, top) = created[path], let base = top.parent else { return false }
+        var multi = Multi()
+        multi.create(base / Self.childName, attributes)
+        multi.setData(base / Self.childName, nil)
+        guard let error = await failure(of: multi, zk) else { return true }
+        if error.refusal == nil { throw error }
+        return false
     }
 
     private func place(below parent: Path, _ newACLs: [Path: [ACL]]) -> Place {
@@ -229,7 +241,7 @@ package struct WriteDryRun: Sendable {
 }
 
 extension Multi {
-    fileprivate mutating func create(_ path: Path, _ attributes: WriteDryRun.Attributes) {
+    package mutating func create(_ path: Path, _ attributes: WriteDryRun.Attributes) {
         create(path, nil, acl: attributes.acl, mode: attributes.mode, ttl: attributes.ttl)
     }
 }

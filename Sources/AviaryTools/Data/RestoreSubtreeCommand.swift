@@ -12,9 +12,9 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
         commandName: "restore-subtree",
         abstract: "Put a subtree from a backup or an earlier time back into a live ensemble.",
         discussion: """
-            Creates the nodes that are missing, with their data, ACLs and times to live, and reads \
+            Creates the nodes that are missing, with their data, data versions, ACLs and times to live, and reads \
             them back. Existing nodes that differ are kept, unless --overwrite is given. Nothing is \
-            deleted. Ephemeral nodes and quotas are not restored, and versions and zxids start again. \
+            deleted. Ephemeral nodes and quotas are not restored, and ACL versions and zxids start again. \
             The change is not atomic: after an interruption, run the same command again.
 
             It prints a line for each node: + created, ~ overwritten, ! differs and was kept. \
@@ -51,7 +51,8 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
     @Flag(help: "Replace the data and ACL of existing nodes that differ.")
     var overwrite = false
 
-    @Flag(help: "Do not advance sequence counters; new sequential nodes may then reuse numbers.")
+    @Flag(
+        help: "Do not advance sequence counters and data versions; their numbers may then repeat.")
     var skipCounters = false
 
     @Flag(help: "Print what would change, and change nothing.")
@@ -122,10 +123,15 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
         if let problem = try await restore.obstacle(in: zk) { throw ToolExit.unusable(problem) }
         let changes = try await restore.plan(zk)
         let counters = skipCounters ? nil : try await restore.planCounters(after: changes, zk)
-        try await restore.checkByDryRun(changes, counters, zk)
-        for note in counters?.notes ?? [] { writeToStandardError("aviary: \(note)\n") }
+        let writes = try await restore.checkByDryRun(changes, counters, zk)
+        let created = changes.filter { $0.action == .create }.map(\.node)
+        let versions =
+            skipCounters ? DataVersions() : try await DataVersions(of: created, writes, zk)
+        for note in (counters?.notes ?? []) + versions.notes {
+            writeToStandardError("aviary: \(note)\n")
+        }
         if !dryRun {
-            try await restore.apply(changes, counters, zk)
+            try await restore.apply(changes, versions, counters, zk)
             if let left = try await restore.plan(zk).first(where: { $0.action != .keep }) {
                 throw ToolExit.found(
                     "\(left.node.path.shown) was changed again during the restore; stop the client "

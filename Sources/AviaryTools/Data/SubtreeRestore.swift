@@ -13,7 +13,7 @@ struct SubtreeRestore: Sendable {
         let acl: [ACL]
         let stat: StatPersisted
 
-        fileprivate var attributes: WriteDryRun.Attributes {
+        var attributes: WriteDryRun.Attributes {
             let ttl = stat.owner.ttlMilliseconds.map { Duration.milliseconds($0) }
             let mode: CreateMode =
                 ttl != nil ? .persistentWithTTL : stat.owner.isContainer ? .container : .persistent
@@ -123,7 +123,7 @@ struct SubtreeRestore: Sendable {
 
     /// - Throws: `WriteDryRun.Refusal` if the servers would refuse one of the changes.
     func checkByDryRun(_ changes: [Change], _ counters: ChildCounters.Plan?, _ zk: ZooKeeper)
-        async throws
+        async throws -> WriteDryRun
     {
         var dryRun = WriteDryRun()
         for change in changes {
@@ -135,24 +135,35 @@ struct SubtreeRestore: Sendable {
             }
         }
         try await dryRun.run(counters: counters, zk)
+        return dryRun
     }
 
     /// Applies the changes. If a client has changed a node since the plan was made, this fails
     /// instead of overwriting the node.
-    func apply(_ changes: [Change], _ counters: ChildCounters.Plan?, _ zk: ZooKeeper) async throws {
+    func apply(
+        _ changes: [Change], _ versions: DataVersions, _ counters: ChildCounters.Plan?,
+        _ zk: ZooKeeper
+    ) async throws {
         for batch in Self.batches(changes) {
             var creations: [Pending<CreatedNode>] = []
             var updates: [Pending<Stat>] = []
+            var multis: [Pending<MultiResults>] = []
             for change in batch where change.action != .keep {
                 let node = change.node
                 guard let live = change.live else {
-                    creations.append(zk.submit(node.attributes.creation(of: node.path, node.data)))
+                    if let multi = versions.creation(of: node) {
+                        multis.append(zk.submit(.multi(multi)))
+                    } else {
+                        creations.append(
+                            zk.submit(node.attributes.creation(of: node.path, node.data)))
+                    }
                     continue
                 }
                 updates.append(zk.submit(.setData(node.path, node.data, version: live.version)))
                 updates.append(zk.submit(.setACL(node.path, node.acl, version: live.aversion)))
             }
             for creation in creations { _ = try await creation.value }
+            for multi in multis { _ = try await multi.value }
             for update in updates { _ = try await update.value }
         }
         do throws(ChildCounters.Failure) {
