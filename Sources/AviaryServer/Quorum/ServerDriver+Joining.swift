@@ -106,6 +106,7 @@ extension ServerConfiguration {
         var settings = quorumSettings()
         let now = Clock.now
         settings.wallClockOffset = now.wallMilliseconds - now.monotonicMilliseconds
+        settings.retainsHistory = retention.isEnabled
         settings.incarnation = .random(in: 1...UInt64.max)
         settings.historyByteLimit = core.effectiveBudget.historyBytes
         settings.heldByteLimit = core.effectiveBudget.bufferBytes / 4

@@ -109,7 +109,9 @@ extension LearnerMaster {
         var side = SyncPlan.Leader(last: last, history: history)
         let learner = handler.lastZxid
         side.log = log
-        side.learnerAvoidsSnapshot = handler.summary?.holdsClients == true
+        side.learnerAvoidsSnapshot =
+            handler.summary?.holdsClients == true
+            || settings.retainsHistory && handler.capabilities.logsMoves
         side.readsLog = settings.readsLog
         side.prefersSnapshots = settings.prefersSnapshots
         // A snapshot older than the learner's log would not replace that log; see `SyncPlan`.
