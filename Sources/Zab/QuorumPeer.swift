@@ -5,30 +5,6 @@ package import AviaryWire
 ///
 /// Source: QuorumPeer.run, ZooKeeper 3.9.5.
 package struct QuorumPeer: ~Copyable, Sendable {
-    /// The member's current role.
-    fileprivate enum Part: Hashable, Sendable {
-        /// The peer has not started yet.
-        case idle
-        /// An election is in progress. Why the last role ended is in `lastStepDownReason`.
-        case looking
-        /// Leading, until the leader steps down.
-        case leading
-        /// Following or observing, until the leader is lost.
-        case learning
-        /// Waiting for pending disk operations to complete; `looking` follows.
-        case leaving
-    }
-
-    /// The current role and its state. This is not an enum with payloads, because each event would
-    /// then move the `Leader` value out of the enum and back in.
-    fileprivate struct Phase: ~Copyable, Sendable {
-        private(set) var part: Part
-        /// The leader's state; nil unless this server leads.
-        private(set) var leader: Leader?
-        /// The learner's state; nil unless this server follows or observes.
-        private(set) var learner: Learner?
-    }
-
     private let settings: QuorumSettings
     /// A standalone server: an ensemble of one, without epochs or elections.
     private let isAlone: Bool
@@ -36,7 +12,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     private var election: FastLeaderElection
     private var electionEffects: [FastLeaderElection.Effect] = []
     private var lastLink = LinkID(0)
-    fileprivate var phase = Phase(.idle)
+    private var phase = Phase(.idle)
     package private(set) var role = Role.looking
     /// Why this server last stopped leading or following.
     package private(set) var lastStepDownReason: StepDownReason?
@@ -508,76 +484,5 @@ package struct QuorumPeer: ~Copyable, Sendable {
         durable.reloadTreeIfUnloaded(into: &effects)
         phase = Phase(.leaving)
         if durable.isQuiet { findLeader(at: now, into: &effects) }
-    }
-}
-
-extension QuorumPeer.Phase {
-    fileprivate init(_ part: QuorumPeer.Part) {
-        precondition(part != .leading && part != .learning, "these parts have a state")
-        self.part = part
-    }
-
-    fileprivate init(leading leader: Leader) {
-        part = .leading
-        self.leader = leader
-    }
-
-    fileprivate init(learning learner: Learner) {
-        part = .learning
-        self.learner = learner
-    }
-
-    /// The role in which the member serves; nil if it does not.
-    fileprivate var serving: QuorumPeer.Role? {
-        if leader?.isBroadcasting == true { return .leading }
-        return learner?.role ?? nil
-    }
-
-    fileprivate var epoch: Int64 { leader?.epoch ?? learner?.epoch ?? 0 }
-
-    fileprivate var stepDownReason: QuorumPeer.StepDownReason? {
-        leader?.stepDownReason ?? learner?.stepDownReason ?? nil
-    }
-
-    fileprivate var deadline: Instant? { leader?.deadline ?? learner?.deadline ?? nil }
-
-    fileprivate mutating func takeDelayedEchoes(at now: Instant) -> [(ServerID, LogSummary.Echo)] {
-        leader?.takeDelayedEchoes(at: now) ?? learner?.observerMaster?.takeDelayedEchoes(
-            at: now) ?? []
-    }
-
-    fileprivate mutating func resetStatistics() {
-        leader?.acknowledgementTimes = AcknowledgementTimes()
-    }
-
-    fileprivate mutating func broadcast(
-        _ proposal: Proposal, at now: Instant, _ durable: inout DurableState
-    ) -> [LinkID]? {
-        leader?.broadcast(proposal, at: now, &durable)
-    }
-
-    /// - Returns: whether this server still leads.
-    fileprivate mutating func propose(
-        _ proposal: Proposal, at now: Instant, _ durable: inout DurableState,
-        into effects: inout [QuorumPeer.Effect]
-    ) -> Bool {
-        precondition(part != .looking && part != .learning, "only a leader proposes")
-        return leader?.propose(proposal, at: now, &durable, into: &effects) ?? false
-    }
-
-    /// Passes an event to the current role. Events meant for another role are stale.
-    fileprivate mutating func step(
-        _ event: QuorumPeer.Event, at now: Instant, _ durable: inout DurableState,
-        into effects: inout [QuorumPeer.Effect]
-    ) {
-        switch part {
-        case .idle: break
-        case .looking, .leaving:
-            if case .learnerConnected(let link) = event {
-                effects.append(.disconnectLearner(link))
-            }
-        case .leading: leader?.step(event, at: now, &durable, into: &effects)
-        case .learning: learner?.step(event, at: now, &durable, into: &effects)
-        }
     }
 }
