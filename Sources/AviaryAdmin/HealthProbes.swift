@@ -43,7 +43,10 @@ struct HealthProbes: Sendable {
             members.append(("agent", .encoded(readiness.agent)))
             members.append(("membership", monitor.read { $0.ensemble }.map(Self.json) ?? .null))
         }
-        if !monitor.isLogWritable {
+        let isDraining = monitor.read { $0.isDraining }
+        if isDraining {
+            members.append(("reason", .string("the server is stopping")))
+        } else if !monitor.isLogWritable {
             members.append(
                 ("reason", .string("the log cannot be written: the disk is full or hung")))
         } else if !servesClients {
@@ -51,7 +54,7 @@ struct HealthProbes: Sendable {
         } else {
             return .json(.object(members), status: .ok)
         }
-        let isReady = readiness?.unblocksRollout == true
+        let isReady = readiness?.unblocksRollout == true && !isDraining
         return .json(.object(members), status: isReady ? .ok : .serviceUnavailable)
     }
 

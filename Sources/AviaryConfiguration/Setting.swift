@@ -2,6 +2,7 @@ import AviaryCore
 package import AviaryDigests
 import AviaryStorage
 import NIOCore
+import Zab
 
 /// The field that a key sets, and the values it accepts.
 package enum Setting: Sendable {
@@ -31,6 +32,7 @@ package enum Setting: Sendable {
     /// A negative value turns the feature off, and a value above 1 selects the default.
     case snapshotSizeFactor
     case peerType
+    case leaderPriority
     /// 0, or at least `ServerSettings.minimumMemoryLimitBytes`.
     case memoryLimit
 
@@ -112,6 +114,7 @@ package enum Setting: Sendable {
         case .snapshotCompression: configuration.snapshotCompression.rawValue
         case .snapshotSizeFactor: "\(configuration.snapshotSizeFactor)"
         case .memoryLimit: "\(configuration.core.memoryLimitBytes)"
+        case .leaderPriority: configuration.quorum.priorities.description
         case .peerType: configuration.peerType?.rawValue ?? ""
         }
     }

@@ -87,6 +87,8 @@ package struct StepEffects: ~Copyable, Sendable {
         case roleChanged(QuorumPeer.Role)
         case quorum(QuorumPeer.Report)
         case readOnlyBegun
+        /// The server stops although these connections still wait for replies.
+        case drainIncomplete(connections: Int)
         /// A node changed. Emitted only while `ServerCore.observedChanges` is set.
         case treeChanged(WatchEventType, ByteString, Zxid, Audience)
         case loginFailed(LoginAttempt, isThrottled: Bool)

@@ -44,6 +44,7 @@ package struct ServerCore: ~Copyable, Sendable {
     var snapshotPolicy: SnapshotPolicy
     var reaper: ContainerReaper
     var audits: AuditTracker
+    var drainStage: DrainStage?
     var feedSync: FeedConfirmation.Request?
     var feedConfirmation: FeedConfirmation?
     /// An existential forces the compiler to pass a core by address. Otherwise each call of a
@@ -83,7 +84,9 @@ package struct ServerCore: ~Copyable, Sendable {
         case .standalone:
             peer = QuorumPeer(alone: settings.server, lastZxid: pipeline.lastProposed)
             configuration = nil
-        case .member(let quorum, let recovered):
+        case .member(var quorum, let recovered):
+            // A successor would have to disconnect its clients.
+            if !settings.leaderServes { quorum.priorities = LeaderPriorities() }
             peer = QuorumPeer(quorum, recovered)
             // A fuzzy snapshot from an Apache leader may have arrived just before this server
             // stopped.

@@ -5,7 +5,7 @@ import Zab
 extension DoctorCheck {
     static let membership = [
         gone, leaderless, twoWorlds, noSpare, wrongNumber, names, differentSettings, clocks,
-        elections, unfinishedChange, lostWrites, keeperExtensions,
+        elections, unfinishedChange, lostWrites, keeperExtensions, distantLeader,
     ]
 
     private static let gone = DoctorCheck("gone", comparesMembers: true) { facts in

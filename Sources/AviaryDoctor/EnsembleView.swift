@@ -26,6 +26,10 @@ package struct EnsembleView: Sendable {
         package var server: String?
         /// The member's reason for waiting, if it was asked and gave one.
         package var waiting: String?
+        /// To the leader; only Aviary's members under an Aviary leader report it.
+        package var roundTripMilliseconds: Int?
+        /// How much longer `leaderPriority` is suspended or backs off; nil if it is not known to be set.
+        package var priorityWaitSeconds: Int?
 
         /// Whether the member has reported that it will not follow the leader.
         package var hasConflict: Bool { waiting?.contains("conflicts with the leader") == true }
@@ -209,5 +213,7 @@ extension EnsembleView.Status {
         zxid = sample.zxid
         server = facts.name
         waiting = sample.waiting
+        roundTripMilliseconds = sample.values?["leader_round_trip_ms"].flatMap { Int($0) }
+        priorityWaitSeconds = sample.values?["leader_priority_wait_seconds"].flatMap { Int($0) }
     }
 }

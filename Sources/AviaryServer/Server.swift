@@ -177,18 +177,35 @@ package struct Server: Sendable {
     /// The output of `mntr` and `cons`: one line per value and per connection.
     package var report: String { words.report() }
 
-    /// Closes the ports and every connection. Sessions are not closed; they remain in the stored
-    /// data.
-    package func stop() async {
-        auditLog?.write(server: "serverStop", result: "invoked")
-        driver.stop()
-        await admin?.stop()
+    /// Takes no more connections, lets each client go once it has its replies, and hands over the lead.
+    /// Call `stop` afterwards.
+    ///
+    /// - Parameter isUrgent: ends the drain early.
+    package func drain(until isUrgent: () -> Bool) async {
+        await closePorts()
+        while !isUrgent(),
+            !driver.enter({ core, effects, now in core.drain(at: now, into: &effects) })
+        {
+            try? await Task.sleep(for: .milliseconds(ServerCore.drainIntervalMilliseconds))
+        }
+    }
+
+    private func closePorts() async {
         await clients.close()
         do {
             try await socket?.close()
         } catch {
             logger.debug("closing the socket failed", metadata: ["error": "\(error)"])
         }
+    }
+
+    /// Closes the ports and every connection. Sessions are not closed; they remain in the stored
+    /// data.
+    package func stop() async {
+        auditLog?.write(server: "serverStop", result: "invoked")
+        driver.stop()
+        await admin?.stop()
+        await closePorts()
         await Self.end(driver, disk, logger)
         await auditLog?.close()
     }

@@ -89,6 +89,12 @@ extension ServerDriver {
     /// ensemble finds its leader within this time.
     private static let waitingMilliseconds: Int64 = 900
 
+    func logIncompleteDrain(_ count: Int) {
+        logger.warning(
+            "stopping with requests in flight, which may or may not be applied",
+            metadata: ["connections": "\(count)"])
+    }
+
     func announce(_ role: QuorumPeer.Role) {
         switch role {
         case .looking: logger.notice("in leader election; not serving clients")

@@ -474,6 +474,7 @@ final class ServerDriver: Sendable {
         case .supportersChanged: disk.saveSupporters(of: self)
         case .kerberosToken(let id): checkKerberosToken(of: id)
         case .roleChanged(let role): announce(role)
+        case .drainIncomplete(let count): logIncompleteDrain(count)
         case .quorum(let report):
             if case .writesMayBeLost(let last, _) = report { lastLoss.withLock { $0 = last } }
             logger.log(report, dataArguments: disk.dataArguments)

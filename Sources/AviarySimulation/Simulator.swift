@@ -82,6 +82,8 @@ package final class Simulator {
                 knobs.drawBudgets(&limits)
                 knobs.drawHolding(&limits)
                 knobs.drawClients(&limits)
+                // The seeds that expose each injected bug stay the same.
+                if sabotage == nil { knobs.drawMaintenance(&limits) }
                 knobs.keeperExtensions = seed >= Knobs.firstSeedWithExtensions && seed % 2 == 0
             }
         }
@@ -229,6 +231,7 @@ package final class Simulator {
         case .client(let index): act(clients[index])
         case .crash(let index): if let index { crash(index) } else { failPower() }
         case .injectFault: injectRandomFault()
+        case .drain(let index, let life): if let server = live(index, life) { drain(server) }
         case .scripted(let number): carryOut(script[number].fault)
         case .inspect: inspect()
         case .probe: probeAvailability()

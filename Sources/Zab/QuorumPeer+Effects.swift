@@ -51,6 +51,17 @@ extension QuorumPeer {
         package let acknowledged: Zxid
     }
 
+    package enum SuccessionEvent: Sendable {
+        case announced(Succession)
+        case answered(Candidacy, by: ServerID, LinkID)
+        /// This server is about to stop, and should not be elected.
+        case drainBegan
+        /// Its clients have left. A leader announces its successors.
+        case clientsLeft
+        /// A leader steps down.
+        case drainEnded
+    }
+
     package enum Event: Sendable {
         /// The log has been read, up to the zxid that the peer was initialized with.
         case started
@@ -58,6 +69,7 @@ extension QuorumPeer {
         /// An operator has asked the leader of this epoch to let another voter lead. A follower
         /// that receives this event yields to `successor` in the next election.
         case handOverRequested(epoch: Int64, successor: ServerID? = nil)
+        indirect case succession(SuccessionEvent)
 
         // The election port.
         indirect case vote(Notification, from: ServerID)
@@ -201,7 +213,7 @@ extension QuorumPeer {
         // The core.
         /// A request, a `revalidate` or a `ping`.
         case receivedFromLearner(LearnerMessage, ServerID, LinkID)
-        /// A `revalidated`, a `sync` or an `extensions`.
+        /// A `revalidated`, a `sync`, an `extensions`, a `clock` or a `succession`.
         case receivedFromLeader(LeaderMessage)
         /// Messages that this learner sent in the last `milliseconds` may not have reached the
         /// leader, so the leader may expire sessions that are active here. Repeated at each

@@ -61,6 +61,8 @@ extension QuorumPeer.Phase {
             at: now) ?? []
     }
 
+    mutating func resign() { leader?.stepDown(.resigned) }
+
     mutating func resetStatistics() {
         leader?.acknowledgementTimes = AcknowledgementTimes()
     }

@@ -15,6 +15,8 @@ extension QuorumPeer {
         case zxidsUsedUp
         /// An operator has asked for another leader.
         case handOverRequested
+        /// A voter with a higher priority is ready, or this server is stopping.
+        case resigned
         /// After a reconfiguration another server leads.
         case replaced(by: ServerID)
         /// A voter has accepted a later epoch, so it can only follow in an even later epoch.
@@ -36,10 +38,10 @@ extension QuorumPeer {
         /// A reconfiguration changed this server's role or leader.
         case reconfigured(leader: ServerID)
 
-        /// Whether an operator's command is the cause.
+        /// Whether an operator's command or setting is the cause.
         var isPlanned: Bool {
             switch self {
-            case .handOverRequested, .replaced, .reconfigured: true
+            case .handOverRequested, .resigned, .replaced, .reconfigured: true
             default: false
             }
         }
@@ -99,6 +101,8 @@ extension QuorumPeer {
         case writesMayBeLost(after: Zxid, [ServerID])
         /// Two running servers have this id.
         case duplicateID(ServerID)
+        /// This leader steps down for voters with a higher priority.
+        case handingOver(to: [ServerID])
         /// A long catch-up of this server, or of one of its learners, is making progress.
         case catchingUp(learner: ServerID?, seconds: Int64)
     }

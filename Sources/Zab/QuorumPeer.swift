@@ -1,4 +1,5 @@
 package import AviaryWire
+import DequeModule
 
 /// One member's ZAB state machine. It has no data tree and does no I/O: it takes events and emits
 /// effects, which are declared in `QuorumPeer+Effects.swift`.
@@ -24,7 +25,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// The leader that a reconfiguration designated, which needs no election.
     private var appointed: ServerID?
     /// The hand-over that this follower expects, until it next looks for a leader.
-    private var handOver: (epoch: Int64, successor: ServerID?)?
+    private var handOver: (epoch: Int64, successors: [ServerID])?
+    private var succession: SuccessionPlanner
     package private(set) var statistics = QuorumStatistics()
     /// When this server began to look for a leader, and when the election ended.
     private var lookingSince = Instant(milliseconds: 0)
@@ -48,6 +50,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         isAlone = false
         durable = DurableState(recovered, settings)
         election = FastLeaderElection(settings)
+        succession = SuccessionPlanner(settings)
     }
 
     /// A standalone server.
@@ -61,6 +64,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         durable = DurableState(Recovered(lastZxid: lastZxid), settings)
         durable.keepsHistory = false
         election = FastLeaderElection(settings)
+        succession = SuccessionPlanner(settings)
     }
 
     /// When `deadlinePassed` is due. A previously returned deadline may be obsolete.
@@ -82,6 +86,9 @@ package struct QuorumPeer: ~Copyable, Sendable {
                 election.peers.foundingAt = nil
                 durable.noteEnsembleExists(into: &effects)
             }
+            if membership.verifier.voters.contains(sender) {
+                succession.noteVote(from: sender, at: now)
+            }
             election.own = durable.summary
             adoptMembers(from: notification, of: sender, at: now, into: &effects)
             adoptProposal(from: notification, into: &effects)
@@ -93,7 +100,10 @@ package struct QuorumPeer: ~Copyable, Sendable {
         case .voterLost(let server): elect(.lost(server), at: now, into: &effects)
         case .voterFound(let server): elect(.found(server), at: now, into: &effects)
         case .handOverRequested(let epoch, let successor):
-            if case .following = role, phase.epoch == epoch { handOver = (epoch, successor) }
+            guard role != .looking, phase.epoch == epoch else { break }
+            succession.suspend(at: now)
+            if case .following = role { handOver = (epoch, [successor ?? settings.server]) }
+        case .succession(let event): plan(event, at: now, into: &effects)
         case .persisted(let zxid): durable.hasPersisted(zxid)
         case .epochsSaved: durable.haveSavedEpochs()
         case .truncated(let zxid): durable.hasTruncated(after: zxid)
@@ -179,6 +189,22 @@ package struct QuorumPeer: ~Copyable, Sendable {
         durable.holdsClientsUntil = max(durable.holdsClientsUntil, Instant(milliseconds: time))
     }
 
+    /// Whether the voters that this server has not lost contact with are a quorum.
+    package var mayReachQuorum: Bool {
+        membership.verifier.isQuorum(
+            membership.verifier.voters.filter { !election.peers.unreachable.contains($0) })
+    }
+
+    /// The shortest recent round trip to the leader; nil if it is unknown.
+    package var roundTripMilliseconds: Int64? {
+        role == .leading ? 0 : phase.learner?.service?.roundTrips.min()
+    }
+
+    /// How much longer `leaderPriority` is suspended or backs off; nil if it is not set.
+    package func priorityWaitMilliseconds(at now: Instant) -> Int64? {
+        settings.priorities.isEmpty ? nil : succession.backoff.milliseconds(after: now)
+    }
+
     package var lastApplied: Zxid { durable.applied }
     package var lastPersisted: Zxid { durable.persisted }
 
@@ -256,6 +282,11 @@ package struct QuorumPeer: ~Copyable, Sendable {
             vote.summary?.echo = echo
             effects.append(.vote(vote, to: learner))
         }
+        if role == .leading, succession.isReviewDue(at: now), let leader = phase.leader,
+            succession.review(leader, durable.membership, at: now, into: &effects)
+        {
+            phase.resign()
+        }
         guard !isAlone, role == .leading, nextContact <= now else { return }
         nextContact = now.adding(milliseconds: settings.silenceLimit)
         // Send the vote unprompted: an absent voter may have an empty disk and an outdated member
@@ -267,16 +298,43 @@ package struct QuorumPeer: ~Copyable, Sendable {
         }
     }
 
+    private mutating func plan(
+        _ event: SuccessionEvent, at now: Instant, into effects: inout [Effect]
+    ) {
+        switch event {
+        case .announced(let message):
+            guard case .following(let leader) = role else { return }
+            handOver = message.successors.isEmpty ? nil : (phase.epoch, message.successors)
+            let candidacy = succession.answer(
+                message, observers: phase.learner?.observerMaster, at: now)
+            phase.learner?.send(.candidacy(candidacy), into: &effects)
+            // Followers have no other contact, so a vote shows a possible successor that this one can reach it.
+            election.own = durable.summary
+            for voter in membership.verifier.voters
+            where settings.priorities[voter] > 0 && voter != leader && voter != settings.server {
+                effects.append(.vote(election.notification, to: voter))
+            }
+        case .answered(let candidacy, let server, let link):
+            succession.note(candidacy, of: server, over: link, at: now)
+        case .drainBegan: succession.isStopping = true
+        case .clientsLeft:
+            guard role == .leading, let leader = phase.leader else { return }
+            succession.announceStop(of: leader, durable.membership, at: now, into: &effects)
+        case .drainEnded: if role == .leading, voterCount > 1 { phase.resign() }
+        }
+    }
+
     // MARK: Phases
 
     private mutating func look(at now: Instant, into effects: inout [Effect]) {
         beginLooking(at: now)
         election.hasFailedToFollow = failures > 0
         election.isTorn = condition == .torn
-        let successor = handOver.take()?.successor ?? settings.server
+        let successors = handOver.take()?.successors ?? [settings.server]
         let hasSteppedBack =
             lastStepDownReason == .diskStalled || lastStepDownReason == .handOverRequested
-            || successor != settings.server
+            || lastStepDownReason == .resigned || succession.isStopping
+            || !successors.contains(settings.server)
         election.start(
             lastZxid: durable.persisted, currentEpoch: durable.historyEpoch,
             summary: durable.summary,
@@ -407,6 +465,9 @@ package struct QuorumPeer: ~Copyable, Sendable {
     }
 
     private mutating func noteServing(at now: Instant) {
+        succession.beginTerm(
+            of: phase.learner?.leader ?? settings.server, among: membership.verifier.voters, at: now
+        )
         failures = 0
         nextContact = now.adding(milliseconds: settings.silenceLimit)
         let taken = now.milliseconds - electedAt.milliseconds

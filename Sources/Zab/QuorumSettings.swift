@@ -19,6 +19,9 @@ package struct QuorumSettings: Hashable, Sendable {
     /// How long a leader and its quorum may be out of touch. The other timeouts derive from it.
     package var leaderTimeout = SessionTimers.leaderTimeoutMilliseconds
     package var bootstrap = BootstrapPolicy()
+    package var priorities = LeaderPriorities()
+    /// How long a voter must be healthy and in sync before its priority counts.
+    package var priorityDelay: Int64 = 30_000
     /// Safeguards that a simulation turns off, to show that its checkers notice.
     package var disabled: Set<Safeguard> = []
     /// `fastleader.minNotificationInterval`.

@@ -32,6 +32,10 @@ extension ConfigurationKey {
             "How long a leader and its quorum may be out of touch before there is an election; capped at `syncLimit`.",
             note: "Aviary's own key.")
         ConfigurationKey(
+            "leaderPriority", .leaderPriority,
+            "Which voters [should lead](placement.md#prefer-a-leader): pairs of a server id and a priority, the same on every member.",
+            example: "1:10,2:10", note: "Aviary's own key.")
+        ConfigurationKey(
             "holdConnections", .boolean(\.quorum.holdsConnections),
             "Whether clients stay connected through a change of leader. If false, they are disconnected at once, as in Apache.",
             note: "Aviary's own key.")

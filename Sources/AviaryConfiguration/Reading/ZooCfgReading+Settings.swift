@@ -2,6 +2,7 @@ import AviaryCore
 import AviaryDigests
 import AviaryStorage
 import AviaryWire
+import Zab
 
 /// Applies the value of a single key.
 extension ZooCfgReading {
@@ -58,6 +59,14 @@ extension ZooCfgReading {
             configuration.security.digestAlgorithm = algorithm
         case .snapshotSizeFactor:
             configuration.snapshotSizeFactor = try sizeFactor(entry)
+        case .leaderPriority:
+            guard let priorities = LeaderPriorities(entry.value) else {
+                throw refusal(
+                    entry,
+                    "is not a list of server ids with their priorities; name each once, as in 1:10,2:10"
+                )
+            }
+            configuration.quorum.priorities = priorities
         case .peerType:
             guard let type = PeerType(rawValue: entry.value.lowercased()) else {
                 throw refusal(entry, "is neither participant nor observer; write one of them")

@@ -13,6 +13,8 @@ package enum ConnectionEnd: Hashable, Sendable {
     case barred
     /// An administrator is moving clients to other members.
     case shed
+    /// The server is draining.
+    case stopping
 
     /// This learner's link to the leader lags so far that the session could expire unnoticed.
     case leaderLagging(milliseconds: Int64)
@@ -72,7 +74,7 @@ extension ConnectionEnd {
     /// Whether this is a normal close, which needs no report unless a change of leader disconnects a session.
     var isOrdinary: Bool {
         switch self {
-        case .sessionOver, .movedOn, .roleChanged, .barred, .shed: true
+        case .sessionOver, .movedOn, .roleChanged, .barred, .shed, .stopping: true
         // This close is reported separately, as a failed login.
         case .authenticationFailed: true
         default: false

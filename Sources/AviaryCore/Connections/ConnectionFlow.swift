@@ -23,6 +23,8 @@ struct ConnectionFlow: Sendable {
         case memory
         /// A leader; see `ConnectionHolder`.
         case election
+        /// Nothing: the server is stopping, and will not take it.
+        case stop
     }
 
     /// The resources that the next request needs.

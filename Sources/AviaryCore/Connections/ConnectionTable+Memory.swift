@@ -77,7 +77,7 @@ extension ConnectionTable {
             // no more of the budget than it leaves for the others.
             let budget = buffers.budget.readAheadBytes
             return extraBytes < max(budget - buffers.readAheadBytes, min(shareBytes, budget / 64))
-        case .turn, .login, .rate, .window, .memory, .election: return extraBytes < 0
+        case .turn, .login, .rate, .window, .memory, .election, .stop: return extraBytes < 0
         }
     }
 

@@ -30,6 +30,7 @@ extension ConnectionTable {
         outbox.firedEvents = exchange(&self[slot].flow.firedEvents, with: 0)
         outbox.discardsBacklog = self[slot].flow.discardsBacklog
         if next == .close, case .watchMemory = self[slot].end { outbox.resets = true }
+        if next == .close, case .stopping = self[slot].end { outbox.lingers = true }
         outbox.inputBytes = self[slot].flow.input.byteCount
         outbox.wantsInput = wantsInput(slot)
         self[slot].flow.isReading = outbox.wantsInput

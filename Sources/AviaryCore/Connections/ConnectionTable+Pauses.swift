@@ -19,6 +19,7 @@ extension ConnectionTable {
         if slots[Int(slot)].flow.buffers.blocksRequests || !slots[Int(slot)].flow.overdue.isEmpty {
             return .turn
         }
+        if !takesRequests { return .stop }
         if slots[Int(slot)].tenancy.isDelayed(at: context.now) { return .rate }
         if waitsForWindow(demand, on: slot, &context) { return .window }
         let isShort = isShortOfMemory || lacksRoom(for: demand, &context)
@@ -134,7 +135,7 @@ extension ConnectionTable {
                 replyWaiters.append(waiter)
             }
             buffers.scheduleSweep(at: context.now)
-        case nil, .turn, .backlog, .login, .rate, .election: return
+        case nil, .turn, .backlog, .login, .rate, .election, .stop: return
         }
         context.statistics.throttleWaits += 1
     }

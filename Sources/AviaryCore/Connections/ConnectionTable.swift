@@ -10,6 +10,8 @@ struct ConnectionTable: ~Copyable, Sendable {
     private var lastGeneration: UInt32 = 0
     private(set) var count = 0
     var encryptedCount = 0
+    /// False in the last part of a drain.
+    var takesRequests = true
     /// How short memory remained after the last remedies, which decides who may connect.
     var pressure = MemoryPressure.none
     /// The number of connections from each address.

@@ -18,6 +18,8 @@ package struct Outbox: Sendable {
     package var discardsBacklog = false
     /// With `close`: reset the connection in any case, since its memory cannot wait for the client.
     package var resets = false
+    /// With `close`: the client may still be sending, and must get these bytes all the same.
+    package var lingers = false
     /// Whether to keep reading the socket.
     package var wantsInput = true
     /// The size of the requests that are waiting for a turn.

@@ -18,7 +18,7 @@ package enum WaitCause: String, CaseIterable, Codable, Sendable {
             case .turn, .login, .window, .memory: .admission
             case .rate: .tenantLimit
             case .backlog: .socket
-            case .election: .quorum
+            case .election, .stop: .quorum
             }
     }
 }

@@ -117,6 +117,7 @@ extension ServerCore {
             case nil: break
             }
         case .extensions(let supporters): adoptSupporters(supporters)
+        case .succession(let message): drive(.succession(.announced(message)))
         // A later reading answers an observer's sync.
         case .clock(let time):
             if feedSync?.leaderMilliseconds == nil { feedSync?.leaderMilliseconds = time }

@@ -12,6 +12,7 @@ extension ServerCore {
         // An earlier message from the same socket read may have caused a step-down.
         guard isLeading else { return }
         switch message {
+        case .candidacy(let candidacy): drive(.succession(.answered(candidacy, by: server, link)))
         case .audited(let zxid, let writer):
             if settings.audits { audits.confirm(zxid, by: writer, over: link) }
         case .ping(_, let touched):

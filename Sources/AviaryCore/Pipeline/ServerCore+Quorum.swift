@@ -17,6 +17,10 @@ extension ServerCore {
     package var voterCount: Int { peer.voterCount }
     package var learnerCounts: QuorumPeer.LearnerCounts? { peer.learnerCounts }
     package var learners: [QuorumPeer.LearnerView] { peer.learners }
+    package var roundTripMilliseconds: Int64? { peer.roundTripMilliseconds }
+    package var priorityWaitMilliseconds: Int64? {
+        peer.priorityWaitMilliseconds(at: Instant(milliseconds: now.monotonicMilliseconds))
+    }
     package var ownID: ServerID { settings.server }
     /// The leader, or an observer's observer master; nil if none is known.
     package var leaderID: ServerID? {

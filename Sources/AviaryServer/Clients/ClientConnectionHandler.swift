@@ -295,7 +295,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             return reset()
         }
         write(outbox.bytes)
-        close()
+        close(lingers: outbox.lingers)
     }
 
     /// Whether so many bytes are undelivered that the client would keep receiving replies for a
@@ -378,7 +378,9 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     /// Closes the connection once all written bytes are sent, or the client has stopped reading.
-    private func close(after farewell: ByteBuffer = ByteBuffer(), byClient: Bool = false) {
+    private func close(
+        after farewell: ByteBuffer = ByteBuffer(), byClient: Bool = false, lingers: Bool = false
+    ) {
         if isClosing { return }
         state = .closing(byClient: byClient)
         guard let context else { return }
@@ -389,6 +391,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         progress.wrote(farewell)
         // This may complete synchronously, and close the connection.
         channel.writeAndFlush(farewell).whenComplete { _ in
+            if lingers { return LingeringClose.begin(on: channel) }
             // Disable half-closure. Otherwise TLS would keep waiting for close_notify from a client
             // that has disconnected without sending it.
             try? channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: false)

@@ -86,7 +86,7 @@ extension RemoteAddress {
 extension ConnectionEnd {
     fileprivate var level: Logger.Level {
         switch self {
-        case .sessionOver, .movedOn, .barred, .shed: .debug
+        case .sessionOver, .movedOn, .barred, .shed, .stopping: .debug
         case .roleChanged, .notServing, .readOnly, .unknownSession,
             .clientAhead(_, _, isLost: false):
             .info
@@ -102,6 +102,7 @@ extension ConnectionEnd {
         case .roleChanged(let reason): "server's role changed (\(reason.rawValue))"
         case .barred: "barred"
         case .shed: "shed"
+        case .stopping: "server is stopping"
         case .leaderLagging: "link to the leader lags"
         case .tooManyOfAddress: "too many connections from an address"
         case .tooMany: "too many connections"
@@ -132,7 +133,7 @@ extension ConnectionEnd {
     /// since people search for that wording.
     fileprivate func message(to remote: RemoteAddress) -> String {
         switch self {
-        case .sessionOver, .movedOn, .barred, .shed: kind
+        case .sessionOver, .movedOn, .barred, .shed, .stopping: kind
         case .roleChanged(let reason):
             "closed a client's connection instead of holding it: \(reason.explanation) (\(reason.rawValue))"
         case .leaderLagging(let milliseconds):

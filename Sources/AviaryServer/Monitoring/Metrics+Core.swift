@@ -126,6 +126,12 @@ extension Metrics {
     mutating func addQuorumTimes(_ core: borrowing ServerCore) {
         let elections = core.quorumStatistics
         let times = core.statistics.quorum
+        if core.isMember, let time = core.roundTripMilliseconds {
+            gauge("leader_round_trip_ms", time)
+        }
+        if let wait = core.priorityWaitMilliseconds {
+            gauge("leader_priority_wait_seconds", (wait + 999) / 1000)
+        }
         counter("looking_count", elections.lookingCount)
         summary("election_time", elections.elections)
         counter("quit_leading_due_to_disloyal_voter", elections.unwantedLeaderships)

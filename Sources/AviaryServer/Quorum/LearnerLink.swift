@@ -198,7 +198,7 @@ final class LearnerLink: ChannelInboundHandler {
         switch message {
         case .ack(_, let count): received.all += count
         case .followerInfo, .observerInfo, .ackEpoch, .catchingUp, .digestMismatch, .echo, .audited,
-            .treeLimit, .extensions, .reclaim:
+            .treeLimit, .extensions, .reclaim, .candidacy:
             received.all += 1
         case .ping, .revalidate, .request, .unknown:
             received.all += 1

@@ -43,6 +43,10 @@ extension Logger {
                 log that is left. If they were members before, any acknowledged writes after it are lost
                 """,
                 metadata: ["last": "\(last)", "servers": "\(servers.text)"])
+        case .handingOver(let servers):
+            notice(
+                "handing over to a voter with a higher priority",
+                metadata: ["servers": "\(servers.text)"])
         case .duplicateID(let server):
             error(
                 """
@@ -55,6 +59,7 @@ extension Logger {
 
     private func log(_ reason: QuorumPeer.StepDownReason, dataArguments: String) {
         switch reason {
+        case .resigned: notice("\(reason.words)")
         case .committedMissing(let conflict):
             logExclusion(conflict, dataArguments: dataArguments)
         case .replaced(let leader), .reconfigured(let leader):
@@ -95,6 +100,7 @@ extension QuorumPeer.StepDownReason {
         case .noQuorum: "no quorum of followers"
         case .notWanted: "too few voters are left to form a quorum"
         case .zxidsUsedUp: "zxid rollover; the next leader begins a new epoch"
+        case .resigned: "handing over the lead"
         case .handOverRequested: "an administrator has asked for another leader"
         case .diskStalled: "this server's disk is stalled or too slow; check the disk"
         case .digestMismatch:

@@ -103,6 +103,8 @@ package struct SimulationStatistics: Hashable, Sendable {
         case secondTierRuns
         /// Writes that were timed while one disk was slow.
         case writesBesideSlowDisk
+        case drains
+        case priorityHandOvers
 
         package var name: String { "\(self)" }
 

@@ -18,6 +18,10 @@ extension Simulator {
         if knobs.losesDisks, oneIn(5) { return changeDisks() }
         if knobs.damagesFiles, oneIn(4) { return damageSomebody() }
         if knobs.transfersLeader, oneIn(4), let leader { return transferLeadership(from: leader) }
+        if knobs.drains, oneIn(6) {
+            let member = members[(oneIn(2) ? leader : nil) ?? random.below(members.count)]
+            return schedule(.drain(member.index, life: member.life), in: 0)
+        }
         if knobs.reordersSectors, oneIn(3) { return tearBatch() }
         if knobs.realTimeouts, oneIn(3) { return beginGrayFailure() }
         if knobs.syncsOften, oneIn(3), let leader { return depose(leader, until: faultEnd) }
@@ -350,7 +354,8 @@ extension Simulator {
         guard isServing, clients.allSatisfy(\.pending.isEmpty) else { return false }
         return members.allSatisfy { member in
             member.server.map { server in
-                checker.replicas[member.index].tree == checker.history.end
+                !server.core.isDraining
+                    && checker.replicas[member.index].tree == checker.history.end
                     && !server.isDiskBusy
             } ?? false
         }

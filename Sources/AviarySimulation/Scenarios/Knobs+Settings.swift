@@ -58,6 +58,10 @@ extension Knobs {
         settings.holdsConnections = holdsConnections
         settings.observerLagLimit = 2 * syncLimit * tickMilliseconds
         settings.readsLog = readsLog
+        settings.retainsHistory = retainsHistory
+        if hasPriorities, let priorities = LeaderPriorities("1:2,2:\(1 + clients % 2)") {
+            (settings.priorities, settings.priorityDelay) = (priorities, settings.silenceLimit)
+        }
         settings.prefersSnapshots = prefersSnapshots
         settings.endOfEpoch = endOfEpoch
         settings.mayReconfigure = reconfigures
@@ -163,7 +167,8 @@ extension Knobs {
             ("holdsConnections", holdsConnections), ("hasOnlyHiccups", hasOnlyHiccups),
             ("reusesXids", reusesXids), ("hasImpatientClients", hasImpatientClients),
             ("variesTimeouts", variesTimeouts), ("hasSilentMachines", hasSilentMachines),
-            ("breaksAssumptions", breaksAssumptions),
+            ("breaksAssumptions", breaksAssumptions), ("hasPriorities", hasPriorities),
+            ("drains", drains), ("retainsHistory", retainsHistory),
         ]
         let habits = ApacheHabit.allCases.map { ($0.rawValue, self.habits.contains($0)) }
         return counts.map { (name: $0.0, value: String($0.1)) }

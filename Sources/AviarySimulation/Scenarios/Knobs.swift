@@ -129,6 +129,11 @@ package struct Knobs: Sendable {
     /// Whether `joinOnly` is set on those members that are not needed to bootstrap the ensemble.
     var joinsOnly = false
     var transfersLeader = false
+    /// Whether the first two voters have a higher priority.
+    var hasPriorities = false
+    /// Whether members are also stopped in order.
+    var drains = false
+    var retainsHistory = false
     /// Whether the members support ClickHouse Keeper's extensions, and the clients use them.
     var keeperExtensions = false
     /// Whether real clients connect, in place of `SimulatedClient`s.
@@ -299,6 +304,13 @@ package struct Knobs: Sendable {
         variesTimeouts = random.below(2) == 0
         hasSilentMachines = realTimeouts && !hasOnlyLoad && random.below(3) == 0
         breaksAssumptions = random.below(3) == 0
+    }
+
+    /// Draws the settings and habits of an operator.
+    mutating func drawMaintenance(_ random: inout SeededRandom) {
+        retainsHistory = random.below(3) == 0
+        hasPriorities = random.below(3) > 0 && !hasOnlyLoad && !hasOnlyHiccups
+        drains = random.below(3) > 0
     }
 
     /// The longest session timeout, as a multiple of `sessionTicks`.

@@ -103,7 +103,8 @@ extension Knobs {
             "holdsConnections": \.holdsConnections, "hasOnlyHiccups": \.hasOnlyHiccups,
             "reusesXids": \.reusesXids, "hasImpatientClients": \.hasImpatientClients,
             "variesTimeouts": \.variesTimeouts, "hasSilentMachines": \.hasSilentMachines,
-            "breaksAssumptions": \.breaksAssumptions,
+            "breaksAssumptions": \.breaksAssumptions, "hasPriorities": \.hasPriorities,
+            "drains": \.drains, "retainsHistory": \.retainsHistory,
         ]
     }
 

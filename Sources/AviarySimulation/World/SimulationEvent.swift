@@ -7,6 +7,7 @@ import Zab
 enum SimulationEvent {
     case start(Int)
     case resume(Int)
+    case drain(Int, life: Int)
     /// `due` is the time for which the timer was set, by the member's clock.
     case timer(Int, life: Int, due: Int64)
     // The disk.
@@ -62,6 +63,7 @@ enum SimulationEvent {
         case .probe: 22
         case .writable: 23
         case .crash: 24
+        case .drain: 25
         }
     }
 
@@ -70,7 +72,7 @@ enum SimulationEvent {
         switch self {
         case .start(let member), .timer(let member, _, _), .disk(let member, _),
             .snapshots(let member, _), .diskReport(_, let member, _), .outbox(_, let member, _),
-            .listen(let member, _):
+            .listen(let member, _), .drain(let member, _):
             member
         case .vote(_, let to): to
         case .voterLost(_, let member, _): member

@@ -109,6 +109,21 @@ extension Simulator {
         stop(index, losesPower: !(knobs.killsProcesses && oneIn(2)))
     }
 
+    /// One step of an orderly stop.
+    func drain(_ server: LiveServer) {
+        var isOver = false
+        availability.changedAt = now
+        step(server) { core, now, effects in isOver = core.drain(at: now, into: &effects) }
+        guard isOver else {
+            return schedule(
+                .drain(server.member, life: server.life),
+                in: 1000 * ServerCore.drainIntervalMilliseconds)
+        }
+        statistics[.drains] += 1
+        stop(server.member, losesPower: false)
+        if now >= faultsEnd { schedule(.start(server.member), in: 0) }
+    }
+
     /// Kills the process in the middle of its disk operations, while the machine stays up.
     func kill(_ index: Int) {
         guard let server = members[index].server else { return }
@@ -244,11 +259,15 @@ extension Simulator {
         case .treeFull: statistics[.fullTrees] += 1
         case .quorum(let report):
             note("\(id) reports \(report)")
+            if case .handingOver = report {
+                statistics[.priorityHandOvers] += 1
+                availability.changedAt = now
+            }
             judge(report, of: server)
             checkUndisturbed(report, of: server)
         case .quotaExceeded, .roleChanged, .sequenceNumbers, .connectionEnded, .sessionExpired,
             .audited, .treeChanged, .loginFailed, .kerberosToken, .multiReadRefused,
-            .extensionsBlocked, .supportersChanged:
+            .extensionsBlocked, .supportersChanged, .drainIncomplete:
             break
         }
     }

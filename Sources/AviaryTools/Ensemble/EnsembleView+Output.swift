@@ -26,6 +26,13 @@ extension EnsembleView {
         for id in configuration.ids {
             if let waiting = self[id].waiting { output.line("server \(id): \(waiting)") }
         }
+        let learners = configuration.ids.filter { $0 != leader && self[$0].state == .inSync }
+        if learners.contains(where: { self[$0].roundTripMilliseconds != nil }) {
+            let times = learners.map { id in
+                "server \(id) " + (self[id].roundTripMilliseconds.map { "\($0) ms" } ?? "unknown")
+            }
+            output.line("round trips: \(times.joined(separator: ", "))")
+        }
         let voters = configuration.voters
         let unknown = voters.filter { self[$0].state == .unknown }
         if let split {
@@ -60,6 +67,7 @@ extension EnsembleView {
                 json.add("zxid", hexadecimal: UInt64(bitPattern: zxid.rawValue))
             }
             if let waiting = status.waiting { json.add("waiting", waiting) }
+            if let time = status.roundTripMilliseconds { json.add("roundTripMilliseconds", time) }
             json.add("peers", member.peersText)
             json.add("clients", member.clientsText)
             json.add("voter", !member.isObserver)

@@ -1,6 +1,8 @@
 import AviaryClient
 import AviaryCore
 import AviaryDoctor
+import AviarySystem
+import AviaryText
 import AviaryWire
 import Zab
 
@@ -75,6 +77,16 @@ struct HandOver {
         let after = try await outcome(leader, before: view)
         try await client.withSession { try await $0.removeBelowMembers(ReservedPath.handOver) }
         guard let after else { throw Unsupported() }
+        if let seconds = after[after.leader ?? leader].priorityWaitSeconds, seconds > 0 {
+            writeToStandardError(
+                "aviary: leaderPriority is suspended for \(Words.count((seconds + 59) / 60, "minute")), or until a preferred voter leads\n"
+            )
+        } else if after[after.leader ?? leader].roundTripMilliseconds == nil {
+            // The server does not allow mntr.
+            writeToStandardError(
+                "aviary: if leaderPriority is set, it is suspended for \(LeaderPriorities.suspension / 60_000) minutes\n"
+            )
+        }
         return after
     }
 

@@ -41,6 +41,7 @@ package enum LeaderMessage: Hashable, Sendable {
     case extensions(supporters: [ServerID])
     /// The leader's clock, in milliseconds since 1970, when a backup's sync arrived.
     case clock(Int64)
+    indirect case succession(Succession)
     /// A packet type that a learner does not handle.
     case unknown(type: Int32)
 
@@ -88,6 +89,9 @@ package enum LeaderMessage: Hashable, Sendable {
                 return .revalidated(session, isValid: try reader.readBool())
             }
         case .sync: self = .sync
+        case .succession:
+            self = .succession(
+                try packet.payload { reader throws(WireError) in try Succession(from: &reader) })
         case .clock: self = .clock(packet.zxid.rawValue)
         default: self = .unknown(type: packet.type)
         }
@@ -127,6 +131,7 @@ package enum LeaderMessage: Hashable, Sendable {
         case .revalidated(let session, let isValid):
             QuorumPacket(.revalidate, .none, data: Self.data(session, isValid))
         case .sync: QuorumPacket(.sync, .zero)
+        case .succession(let succession): succession.packet
         case .clock(let time): QuorumPacket(.clock, Zxid(time))
         case .extensions(let supporters): QuorumPacket(.extensions, .none, servers: supporters)
         case .proposal, .commit, .unknown: nil

@@ -35,6 +35,7 @@ package enum LearnerMessage: Hashable, Sendable {
     /// The learner has kept these sessions' connections since its previous link, and has seen none of
     /// them move up to this zxid.
     case reclaim([SessionTouch], applied: Zxid)
+    indirect case candidacy(Candidacy)
     /// A packet type that a leader does not handle.
     case unknown(type: Int32)
 
@@ -74,6 +75,9 @@ package enum LearnerMessage: Hashable, Sendable {
             self = .revalidate(touch.session, timeoutMilliseconds: touch.timeoutMilliseconds)
         case .catchingUp: self = .catchingUp(progress: packet.zxid.rawValue)
         case .digestMismatch: self = .digestMismatch
+        case .succession:
+            self = .candidacy(
+                try packet.payload { reader throws(WireError) in try Candidacy(from: &reader) })
         case .echo: self = .echo(packet.zxid.rawValue)
         case .treeLimit: self = .treeLimit(packet.zxid.rawValue)
         case .extensions:
@@ -133,6 +137,7 @@ package enum LearnerMessage: Hashable, Sendable {
         case .treeLimit(let bytes): QuorumPacket(.treeLimit, Zxid(bytes))
         case .extensions(let server, let supporters):
             QuorumPacket(.extensions, Zxid(server.rawValue), servers: supporters)
+        case .candidacy(let candidacy): candidacy.packet
         case .ack, .unknown: nil
         }
     }
@@ -174,11 +179,7 @@ extension QuorumPacket {
     var servers: [ServerID] {
         get throws(WireError) {
             try payload { reader throws(WireError) in
-                var servers: [ServerID] = []
-                for _ in 0..<(try reader.readCount(elementSize: 8) ?? 0) {
-                    servers.append(ServerID(try reader.readLong()))
-                }
-                return servers
+                try reader.readServers()
             }
         }
     }
@@ -190,5 +191,15 @@ extension QuorumPacket {
         guard let data else { throw .unexpectedNull }
         var reader = JuteReader(data.readableBytesSpan)
         return try read(&reader)
+    }
+}
+
+extension JuteReader {
+    mutating func readServers() throws(WireError) -> [ServerID] {
+        var servers: [ServerID] = []
+        for _ in 0..<(try readCount(elementSize: 8) ?? 0) {
+            servers.append(ServerID(try readLong()))
+        }
+        return servers
     }
 }

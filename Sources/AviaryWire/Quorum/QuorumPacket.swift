@@ -52,6 +52,7 @@ package struct QuorumPacket: Hashable, Sendable {
         case extensions = 0x4156_0011
         case reclaim = 0x4156_0012
         case clock = 0x4156_0013
+        case succession = 0x4156_0014
     }
 
     package var kind: Kind? { Kind(rawValue: type) }

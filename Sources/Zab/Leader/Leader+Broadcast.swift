@@ -85,7 +85,7 @@ extension Leader {
                 handlers[index].received = zxid
             }
             fallthrough
-        case .request, .revalidate, .audited, .treeLimit, .extensions, .reclaim:
+        case .request, .revalidate, .audited, .treeLimit, .extensions, .reclaim, .candidacy:
             effects.append(
                 .receivedFromLearner(message, handlers[index].server, handlers[index].link))
         case .followerInfo, .observerInfo, .ackEpoch: refuse(message, from: index, into: &effects)

@@ -28,7 +28,7 @@ extension Leader {
         case .vote(let vote, let sender): receiveVote(vote, from: sender, at: now, durable)
         case .voterLost(let server): voterLost(server, at: now, durable)
         case .voterFound(let server): voterFound(server)
-        case .started, .propose, .truncated, .snapshotReceived,
+        case .started, .propose, .succession, .truncated, .snapshotReceived,
             .snapshotInstalled, .installProgressed, .treeReloaded,
             .leaderConnected, .leaderLost, .leaderProgressed, .receivedFromLeader, .forward:
             break

@@ -35,18 +35,30 @@ extension Learner {
             answerPing(zxid, at: now, into: &effects)
             checkDisk(at: now, durable)
             durable.noteCommitted(into: &effects)
-        case .echo(let time): echoed(Instant(milliseconds: time), at: now)
+        case .echo(let time):
+            echoed(Instant(milliseconds: time), at: now)
+            noteRoundTrip(now.milliseconds &- time)
         case .confirm(let round): send(.ping(Zxid(round: round), touched: []), into: &effects)
         case .digestMismatch:
             durable.condition = .suspect
             stepDown(.digestMismatch)
-        case .revalidated, .extensions, .clock: effects.append(.receivedFromLeader(message))
+        case .revalidated, .extensions, .clock, .succession:
+            effects.append(.receivedFromLeader(message))
         case .sync:
             service.late.append((committed, message))
             applyCommitted(at: now, &durable, into: &effects)
         case .upToDate, .unknown: break
         case .leaderInfo, .diff, .trunc, .snap, .newLeader: refuse(message)
         }
+    }
+
+    private mutating func noteRoundTrip(_ milliseconds: Int64) {
+        // An observer master backdates its echoes.
+        if isObserver, settings.usesObserverMasters { return }
+        if service.roundTrips.count == Service.maximumRoundTrips {
+            service.roundTrips.removeFirst()
+        }
+        service.roundTrips.append(max(0, milliseconds))
     }
 
     /// Steps down if the disk has stalled.

@@ -44,7 +44,7 @@ extension Learner {
             if server == leader, !isActive { dial.isLeaderReachable = false }
         case .voterFound(let server):
             if server == leader, !isActive { dial.isLeaderReachable = true }
-        case .started, .propose, .answerSync, .confirmLeadership, .handOverRequested,
+        case .started, .propose, .succession, .answerSync, .confirmLeadership, .handOverRequested,
             .learnerSending, .resumed, .treeReloaded:
             break
         }

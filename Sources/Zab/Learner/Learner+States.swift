@@ -51,6 +51,9 @@ extension Learner {
         /// The same, including echoes that came over the election port. The leader has received
         /// everything that this learner sent before that time.
         var heardAt: Instant?
+        /// The round trips of the last echoes, in milliseconds.
+        var roundTrips: Deque<Int64> = []
+        static let maximumRoundTrips = 16
         var hasMismatch = false
     }
 

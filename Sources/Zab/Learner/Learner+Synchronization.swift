@@ -306,6 +306,7 @@ extension Learner {
             }
             serve(at: now, &durable, into: &effects)
         case .ping, .confirm, .echo, .digestMismatch, .sync, .revalidated, .extensions, .clock,
+            .succession,
             .unknown:
             break
         case .leaderInfo, .diff, .trunc, .snap: refuse(message)

@@ -39,6 +39,13 @@ private final class RunningServer: PodServer {
     private let reloads = AsyncStream.makeStream(
         of: (cause: String, done: Server.ReloadCompletion).self)
 
+    private let stopCount = Mutex(0)
+
+    /// The first begins the drain, and the second ends it.
+    var stopRequests: Int { stopCount.withLock { $0 } }
+
+    func countStopRequest() { stopCount.withLock { $0 += 1 } }
+
     func set(_ server: Server?) {
         self.server.withLock { $0 = server }
         server?.onReloadRequest { [requests = reloads.continuation] in
@@ -105,12 +112,19 @@ private struct ServerService {
                 }
             }
         }
-        let listener = Task {
-            await untilStopped(by: signals)
+        let stop: @Sendable () -> Void = {
+            running.countStopRequest()
             start.cancel()
             failed.finish()
         }
+        let listener = Task { await listen(to: signals, stop) }
         defer { listener.cancel() }
+        let pod = Task {
+            guard let agent else { return }
+            await agent.run(beside: running) { logger.notice("\($0)") }
+            if running.stopRequests == 0 { stop() }
+        }
+        defer { pod.cancel() }
         let result = await start.value
         // A stop signal may arrive while the server is still waiting to bind a port or resolve a
         // name. That is not a failure.
@@ -131,6 +145,8 @@ private struct ServerService {
         }
         logger.info("stopping")
         notify("STOPPING=1")
+        pod.cancel()
+        await server.drain { running.stopRequests > 1 }
         await server.stop()
     }
 
@@ -138,20 +154,14 @@ private struct ServerService {
         { PodReadiness(agent: agent.json, unblocksRollout: agent.unblocksRollout) }
     }
 
-    /// Returns at the first signal, except that an agent may delay SIGTERM.
-    private func untilStopped(by signals: UnixSignalsSequence) async {
-        await withTaskGroup(of: Void.self) { group in
-            group.addTask {
-                for await signal in signals {
-                    guard let agent, signal == .sigterm else { return }
-                    agent.requestStop()
-                }
+    /// Each signal is a request to stop, except that an agent may delay SIGTERM.
+    private func listen(to signals: UnixSignalsSequence, _ stop: () -> Void) async {
+        for await signal in signals {
+            if let agent, signal == .sigterm, running.stopRequests == 0 {
+                agent.requestStop()
+            } else {
+                stop()
             }
-            if let agent {
-                group.addTask { await agent.run(beside: running) { logger.notice("\($0)") } }
-            }
-            await group.next()
-            group.cancelAll()
         }
     }
 

@@ -30,10 +30,11 @@ NO_JAVA = 'There is no Java in Aviary, and its settings are those of zoo.cfg.'
 # Where answers differ from the recordings on purpose: a pattern of `command key: how`, and the reason.
 DIFFERENCES = (
     (r'monitor ((log|data_dir)_writable|disk_(free|size)_bytes|sequence_numbers_used_percent): added', "They are Aviary's own."),
-    (r'monitor (memory_\w+|\w*election_\w+_total|leader_(id|losses)|possible_data_loss|keeper_extensions): added',
+    (r'monitor (memory_\w+|\w*election_\w+_total|leader_(id|losses|round_trip_ms)|possible_data_loss): added',
      "They are Aviary's own."),
     (r'monitor (slow_requests_total|admin_port_claimable|flags_unconfirmed|standard_response_max_bytes): added',
      "They are Aviary's own, for aviary doctor."),
+    (r'monitor keeper_extensions: added', "It is Aviary's own."),
     (r'monitor (followers|fsync_threshold_exceed_count): added', 'Collectors ask for them; Apache had them once.'),
     (r'monitor \w+_per_namespace: (added|missing)', NOT_THIS_TREE),
     (r'monitor \w*\d+_(ack_latency|learner_handler_qp_\w+): (added|missing)', NOT_THIS_TREE),

@@ -1,0 +1,78 @@
+import AviaryWire
+import DequeModule
+import NIOCore
+import Zab
+
+/// Lets the clients of a stopping server go, with a reply to every request that it has taken.
+extension ServerCore {
+    enum DrainStage: Sendable {
+        /// Until the last client has gone. The time is in monotonic milliseconds.
+        case closing(since: Int64)
+        /// A leader has announced its successors, and steps down next.
+        case resigning
+        case over
+    }
+
+    package static var drainIntervalMilliseconds: Int64 { 5 }
+    /// How long a busy connection has to become idle by itself.
+    private static var drainPatienceMilliseconds: Int64 { 500 }
+    /// With the handover, a drain stays below 2 s.
+    private static var drainLimitMilliseconds: Int64 { 1900 }
+
+    package var isDraining: Bool { drainStage != nil }
+
+    /// Call every `drainIntervalMilliseconds`.
+    ///
+    /// - Returns: whether the server can stop.
+    package mutating func drain(at time: Now, into output: inout StepEffects) -> Bool {
+        enter(&output, at: time)
+        defer { leave(&output) }
+        if drainStage == nil {
+            drainStage = .closing(since: now.monotonicMilliseconds)
+            drive(.succession(.drainBegan))
+        }
+        if case .closing(let since) = drainStage {
+            let elapsed = now.monotonicMilliseconds - since
+            connections.takesRequests = elapsed < Self.drainPatienceMilliseconds
+            let hasClients = connections.closeIdle(&context)
+            let mayAnswer = role != .looking || !holder.isEmpty && peer.mayReachQuorum
+            if hasClients, mayAnswer, elapsed < Self.drainLimitMilliseconds { return false }
+            let unanswered = connections.all.count { !$0.isVisitor && $0.isOwedReplies }
+            if unanswered > 0 {
+                context.effects.notices.append(.drainIncomplete(connections: unanswered))
+            }
+            if isLeading, voterCount > 1 {
+                drainStage = .resigning
+                drive(.succession(.clientsLeft))
+                return false
+            }
+        }
+        if case .resigning = drainStage { drive(.succession(.drainEnded)) }
+        drainStage = .over
+        return true
+    }
+}
+
+extension ConnectionTable {
+    /// - Returns: whether any session's connection is still open, or delivering its last replies.
+    fileprivate mutating func closeIdle(_ context: inout StepContext) -> Bool {
+        var hasClients = false
+        for slot in slotsInUse where !self[slot].isVisitor {
+            hasClients = hasClients || self[slot].session != .none
+            guard self[slot].phase == .new || self[slot].phase == .established,
+                !self[slot].isOwedReplies,
+                self[slot].flow.input.isEmpty || !takesRequests
+            else { continue }
+            close(slot, .stopping, &context)
+        }
+        return hasClients
+    }
+}
+
+extension Connection {
+    /// Closing a held connection would discard its output.
+    fileprivate var isOwedReplies: Bool {
+        !flow.waiting.isEmpty || !flow.overdue.isEmpty
+            || flow.isHeld && (flow.outbox.readableBytes > 0 || flow.buffers.hasPieces)
+    }
+}
