@@ -81,7 +81,7 @@ extension ServerConfiguration {
             !stored.isDiscarded(by: discardedMembership)
         else { return }
         throw StorageError(
-            .failed,
+            .misplaced,
             "zoo.cfg makes this a standalone server, but its data has membership version "
                 + "\(stored.latest.version.hexadecimal) with \(stored.latest.voters.count) voters; set standaloneEnabled=false"
         )

@@ -1,4 +1,5 @@
 import AviaryWire
+import Zab
 
 /// The addresses that an `ip` entry allows: `10.0.0.1`, `10.0.0.0/8`, `::1`, `fe80::/10`.
 struct IPRange: Sendable {
@@ -88,10 +89,7 @@ enum IPAddress {
         if address.hasPrefix(mapped) && address.contains(".") {
             return String(address.dropFirst(mapped.count))
         }
-        guard let bytes = parseIPv6([UInt8](address.utf8)) else { return address }
-        return stride(from: 0, to: bytes.count, by: 2).map { index in
-            String(UInt16(bytes[index]) << 8 | UInt16(bytes[index + 1]), radix: 16)
-        }.joined(separator: ":")
+        return HostText.canonical(address)
     }
 }
 

@@ -14,7 +14,10 @@ extension ServerConfiguration {
     mutating func adoptStoredMembers() throws(LaunchError) -> ConfigurationWarning? {
         let message: String
         do throws(StorageError) {
-            try checkStandaloneData()
+            if ensemble == nil, listedEnsemble != nil, FileKind(snapshotDirectory) != .absent {
+                try checkStandaloneStart(
+                    on: StoredMembership.load(from: PosixFiles(reading: snapshotDirectory)))
+            }
             guard let stored = try storedMembership(), stored.committed.members != ensemble?.members
             else { return nil }
             adopt(stored)
@@ -27,20 +30,6 @@ extension ServerConfiguration {
                 "lines may be overridden by stored members, which were not checked: \(error.finding)"
         }
         return ConfigurationWarning(noteOn: "server.N", in: file ?? "zoo.cfg", message)
-    }
-
-    /// - Throws: `misplaced` if a `zoo.cfg` that lists only this server would run it standalone on a
-    ///   member's data.
-    private func checkStandaloneData() throws(StorageError) {
-        guard ensemble == nil, listedEnsemble != nil, FileKind(snapshotDirectory) != .absent else {
-            return
-        }
-        let stored = try StoredMembership.load(from: PosixFiles(reading: snapshotDirectory))
-        do throws(StorageError) {
-            try checkStandaloneStart(on: stored)
-        } catch {
-            throw StorageError(.misplaced, error.message)
-        }
     }
 
     /// Warns if this member's name leads only to loopback, although other members are elsewhere. Blocks

@@ -373,7 +373,10 @@ package struct Knobs: Sendable {
         endOfEpoch = .max
     }
 
-    var tickMilliseconds: Int64 { tick / 1000 }
+    var tickMilliseconds: Int64 {
+        get { tick / 1000 }
+        set { tick = newValue * 1000 }
+    }
     var members: Int { voters + observers }
     /// The shortest session timeout.
     var sessionTimeout: Int64 { tickMilliseconds * 1000 * Int64(sessionTicks) }

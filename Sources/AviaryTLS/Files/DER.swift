@@ -53,10 +53,8 @@ extension DER {
         var values: [[UInt8]] = []
         var rest = bytes[...]
         repeat {
-            let first = Int(rest.dropFirst().first ?? 0)
-            let width = first < 0x80 ? 0 : min(first - 0x80, 4)
-            let long = rest.dropFirst(2).prefix(width).reduce(0) { $0 << 8 | Int($1) }
-            let count = rest.first == 0x30 ? 2 + width + (width == 0 ? first : long) : rest.count
+            let count =
+                rest.first == 0x30 ? content(of: rest).endIndex - rest.startIndex : rest.count
             values.append(Array(rest.prefix(count)))
             rest = rest.dropFirst(count).drop { $0 == 0x0A || $0 == 0x0D }
         } while !rest.isEmpty

@@ -61,7 +61,7 @@ extension DER {
     }
 
     /// The content of the first value.
-    fileprivate static func content(of bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    static func content(of bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
         let first = Int(bytes.dropFirst().first ?? 0)
         let width = first < 0x80 ? 0 : min(first - 0x80, 4)
         let long = bytes.dropFirst(2).prefix(width).reduce(0) { $0 << 8 | Int($1) }

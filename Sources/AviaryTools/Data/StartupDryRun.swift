@@ -44,13 +44,7 @@ struct StartupDryRun {
             settings.summary = try LineageFile.load(last: .zero, in: files)
             return settings
         }
-        let stored = try StoredMembership.load(from: files)
-        do throws(StorageError) {
-            try configuration.checkStandaloneStart(on: stored)
-        } catch {
-            // A tool reports this as a finding about the data, not as its own failure.
-            throw StorageError(.misplaced, error.message)
-        }
+        try configuration.checkStandaloneStart(on: StoredMembership.load(from: files))
         var settings = configuration.recoverySettings()
         settings.extendedTypes = true
         return settings

@@ -135,15 +135,6 @@ package struct EnsembleConfiguration: Sendable, Hashable {
             })
     }
 
-    /// Whether a member shares an address with another one. Loopback and wildcard addresses are
-    /// ignored, since they mean a different machine on each host.
-    package func hasClash(with member: Member) -> Bool {
-        let own = Set(member.endpoints(withLocal: false))
-        return members.contains {
-            $0.id != member.id && !own.isDisjoint(with: $0.endpoints(withLocal: false))
-        }
-    }
-
     /// The maximum text length that fits into an election notification.
     package static let maximumTextBytes = Notification.maximumLength - 44
 

@@ -2,20 +2,6 @@ import AviaryClient
 import AviaryText
 
 extension JSONWriter {
-    mutating func add(_ stat: Stat) {
-        add("czxid", stat.czxid)
-        add("mzxid", stat.mzxid)
-        add("pzxid", stat.pzxid)
-        add("ctime", stat.ctime)
-        add("mtime", stat.mtime)
-        add("version", stat.version)
-        add("cversion", stat.cversion)
-        add("aversion", stat.aversion)
-        add("ephemeralOwner", SessionID(stat.ephemeralOwner))
-        add("dataLength", stat.dataLength)
-        add("numChildren", stat.numChildren)
-    }
-
     mutating func add(stat: Stat) {
         beginObject("stat")
         add(stat)
