@@ -24,10 +24,10 @@ struct ConsoleAPI: Sendable {
     /// runs at a time.
     private let longRequests = ConnectionCount(limit: 1)
     private let subscribers: EventSubscribers
-    private let authenticator: Authenticator
+    private let authenticator: HTTPAuthenticator
 
     init(_ monitor: Monitor, _ logins: ConsoleLogins) {
-        authenticator = Authenticator(monitor: monitor, logins: logins)
+        authenticator = HTTPAuthenticator(monitor: monitor, logins: logins)
         self.monitor = monitor
         subscribers = EventSubscribers(monitor)
     }

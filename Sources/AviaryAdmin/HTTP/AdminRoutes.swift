@@ -14,7 +14,7 @@ struct AdminRoutes: Sendable {
     /// Responses that other threads are still working on.
     let pendingAnswers = ConnectionCount(limit: .max)
     private let browserGuard: BrowserGuard
-    private let authenticator: Authenticator
+    private let authenticator: HTTPAuthenticator
     private let uploads: UploadPlace
 
     /// The limit for a request's URL and headers.
@@ -25,7 +25,7 @@ struct AdminRoutes: Sendable {
         self.browserGuard = browserGuard
         self.commandPath = commandPath
         let logins = ConsoleLogins()
-        authenticator = Authenticator(monitor: monitor, logins: logins)
+        authenticator = HTTPAuthenticator(monitor: monitor, logins: logins)
         uploads = UploadPlace(below: monitor.settings.dataDir)
         let others = commandPath.map {
             AdminRoute.console(monitor, logins) + AdminRoute.commands(monitor, at: $0)

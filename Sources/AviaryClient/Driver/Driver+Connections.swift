@@ -198,7 +198,7 @@ extension Driver {
 
     /// Waits for the session to end. Ignores cancellation, because closing has its own timeout.
     func untilEnded() async {
-        let waiter = Handover<Void>()
+        let waiter = Rendezvous<Void>()
         let isOver = state.withLock { state in
             if !state.reportedState.isFinal { state.waitersForEnd.append(waiter) }
             return state.reportedState.isFinal

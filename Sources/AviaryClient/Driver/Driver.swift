@@ -31,7 +31,7 @@ final class Driver: Sendable {
         var reportedState = SessionState.connecting
         var observers: [UInt64: EventQueue<SessionState>] = [:]
         var nextObserver: UInt64 = 0
-        var waitersForEnd: [Handover<Void>] = []
+        var waitersForEnd: [Rendezvous<Void>] = []
         /// The queues of fail-fast waiters.
         var impatient: [EventQueue<SessionState>] = []
         /// When fail-fast waiters give up on servers that refuse connections.
@@ -146,7 +146,7 @@ final class Driver: Sendable {
 
     /// Sleeps for `time`, ignoring cancellation.
     func pause(_ time: Duration) async {
-        let waiter = Handover<Void>()
+        let waiter = Rendezvous<Void>()
         loop.scheduleTask(in: TimeAmount(time)) { waiter.give(()) }
         await waiter.value
     }

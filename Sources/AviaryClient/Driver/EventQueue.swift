@@ -12,7 +12,7 @@ final class EventQueue<Element: Sendable>: Sendable {
 
     private struct State {
         var buffer: Deque<Element> = []
-        var waiters: [Handover<Step>] = []
+        var waiters: [Rendezvous<Step>] = []
         var ending: Step?
     }
 
@@ -25,7 +25,7 @@ final class EventQueue<Element: Sendable>: Sendable {
     }
 
     func offer(_ element: Element) {
-        let waiter = state.withLock { state -> Handover<Step>? in
+        let waiter = state.withLock { state -> Rendezvous<Step>? in
             if state.ending != nil { return nil }
             if !state.waiters.isEmpty { return state.waiters.removeFirst() }
             merge(&state.buffer, element)
@@ -36,7 +36,7 @@ final class EventQueue<Element: Sendable>: Sendable {
 
     /// Ends the queue. Buffered values can still be consumed.
     func finish(_ error: ClientError? = nil) {
-        let waiters = state.withLock { state -> [Handover<Step>] in
+        let waiters = state.withLock { state -> [Rendezvous<Step>] in
             if state.ending != nil { return [] }
             state.ending = .end(error)
             defer { state.waiters = [] }
@@ -60,7 +60,7 @@ final class EventQueue<Element: Sendable>: Sendable {
     /// The closure stays on the caller's actor only because it captures `isolation`. Hopping off
     /// the actor and back could reorder tasks.
     func next(isolation: isolated (any Actor)? = #isolation) async -> Step {
-        let waiter = Handover<Step>()
+        let waiter = Rendezvous<Step>()
         return await withTaskCancellationHandler {
             _ = isolation
             let step = state.withLock { state -> Step? in

@@ -21,10 +21,10 @@ extension ZooKeeper {
 final class PathLocks: Sendable {
     /// The locked paths and their waiters. A waiter receives true when it acquires the lock, and
     /// false if it is cancelled.
-    private let waiters = Mutex<[Path: Deque<Handover<Bool>>]>([:])
+    private let waiters = Mutex<[Path: Deque<Rendezvous<Bool>>]>([:])
 
     fileprivate func lock(_ path: Path) async throws(ClientError) {
-        let waiter = Handover<Bool>()
+        let waiter = Rendezvous<Bool>()
         let isFree = waiters.withLock { waiters in
             if waiters[path]?.append(waiter) != nil { return false }
             waiters[path] = []

@@ -44,7 +44,7 @@ public struct Pending<Reply: Sendable>: Sendable {
         isolation: isolated (any Actor)?, whenCancelled reaction: Reaction = .withdraw
     ) async -> Result<Reply, ClientError> {
         if isolation == nil, let result = cell.result { return result }
-        let waiter = Handover<Result<Reply, ClientError>>()
+        let waiter = Rendezvous<Result<Reply, ClientError>>()
         return await withTaskCancellationHandler {
             _ = isolation
             if let result = cell.wait(waiter) {
@@ -88,9 +88,9 @@ final class ReplyCell<Reply: Sendable>: ReplySink {
 
     private enum State {
         case new
-        case awaited(Handover<Outcome>)
+        case awaited(Rendezvous<Outcome>)
         /// Awaited by several tasks, which is rare.
-        case awaitedByMany([Handover<Outcome>])
+        case awaitedByMany([Rendezvous<Outcome>])
         case done(Outcome, sentAt: ContinuousClock.Instant?)
     }
 
@@ -118,7 +118,7 @@ final class ReplyCell<Reply: Sendable>: ReplySink {
     }
 
     /// - Returns: the result if it is available, in which case the waiter is not registered.
-    func wait(_ waiter: Handover<Outcome>) -> Outcome? {
+    func wait(_ waiter: Rendezvous<Outcome>) -> Outcome? {
         state.withLock { state in
             switch state {
             case .new: state = .awaited(waiter)
@@ -131,7 +131,7 @@ final class ReplyCell<Reply: Sendable>: ReplySink {
     }
 
     /// Cancels one waiter, leaving the others waiting.
-    func abandon(_ waiter: Handover<Outcome>) {
+    func abandon(_ waiter: Rendezvous<Outcome>) {
         let wasWaiting = state.withLock { state in
             switch state {
             case .awaited(let only) where only === waiter: state = .new

@@ -3,7 +3,7 @@ import DequeModule
 
 /// The ACL of a `NodeState`. It is stored as an id, because states are copied too often to hold
 /// references.
-enum NodeACL: Hashable, Sendable {
+enum PendingACL: Hashable, Sendable {
     /// An id in the tree's table; no outstanding change has set the ACL.
     case applied(ACLTable.ID)
     /// An id in the table of `OutstandingChanges`.
@@ -19,7 +19,7 @@ struct NodeState: Sendable {
     var id = NodeID.none
     var stat: StatPersisted
     var numChildren: Int32
-    var acl: NodeACL
+    var acl: PendingACL
     var content: CRC32
     var dataLength: Int
     /// Whether the tree's digest covers the node.
@@ -275,7 +275,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
         }
     }
 
-    private mutating func release(_ acl: NodeACL) {
+    private mutating func release(_ acl: PendingACL) {
         if case .outstanding(let id) = acl { acls.release(id) }
     }
 

@@ -202,7 +202,7 @@ extension DiskThreads {
 
     /// Takes one step in reading the transactions that a learner is missing.
     func readHistory(
-        _ range: ClosedRange<Zxid>, at cursor: LogCursor, limitBytes: Int,
+        _ range: ClosedRange<Zxid>, at cursor: CatchUpCursor, limitBytes: Int,
         _ answer: @escaping @Sendable (LogHistory.Step) -> Void
     ) {
         historyThread.submit { state in

@@ -5,7 +5,7 @@ import AviaryWire
 import Zab
 
 /// How far the log has been read for one learner.
-struct LogCursor: Sendable {
+struct CatchUpCursor: Sendable {
     /// Whether the learner holds clients, or has been sent a snapshot or a batch. If so, the
     /// remaining transactions are read from the log regardless of their size.
     var isStreaming = false
@@ -21,7 +21,7 @@ struct HistoryFiles: Sendable {
     /// Takes one step towards the next batch. There is no first batch if the whole range exceeds
     /// `limitBytes`; a snapshot is then sent instead.
     func read(
-        _ range: ClosedRange<Zxid>, at cursor: LogCursor, limitBytes: Int
+        _ range: ClosedRange<Zxid>, at cursor: CatchUpCursor, limitBytes: Int
     ) throws(StorageError) -> LogHistory.Step {
         let files = try PosixFiles(reading: logDirectory)
         if let scan = cursor.scan { return try scan.step(in: files) }

@@ -43,7 +43,7 @@ final class LearnerLink: ChannelInboundHandler {
     private var deadline: Scheduled<Void>?
     /// Whether this link is on the list of links to flush.
     var isTouched = false
-    var logCursor = LogCursor()
+    var logCursor = CatchUpCursor()
     /// All received messages, and those that count as requests, such as pings and forwarded writes.
     private var received = (all: 0, requests: 0)
     /// When the learner connected, in milliseconds since 1970.

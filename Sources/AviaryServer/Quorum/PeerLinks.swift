@@ -21,7 +21,7 @@ final class PeerLinks {
     /// Takes one step in reading the log for a learner. The completion is called once, on any
     /// thread.
     typealias LogReading = (
-        _ range: ClosedRange<Zxid>, _ cursor: LogCursor,
+        _ range: ClosedRange<Zxid>, _ cursor: CatchUpCursor,
         _ answer: @escaping @Sendable (LogHistory.Step) -> Void
     ) -> Void
 

@@ -22,7 +22,7 @@ final class LineEditor: LineSource, ScreenLine {
     private let completion: ShellCompletion
     private let input = StandardInput()
     private let terminal = Terminal()
-    private let history = HistoryFile(HistoryFile.standardPath)
+    private let history = CommandHistoryFile(CommandHistoryFile.standardPath)
     private var decoder = KeyDecoder()
     private var keys: ArraySlice<Key> = []
     private var buffer = EditBuffer()

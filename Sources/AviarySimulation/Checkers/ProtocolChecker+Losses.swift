@@ -24,7 +24,7 @@ extension ProtocolChecker {
     var mayHaveForked: Bool { hadRollback || hadLostQuorum }
 
     /// - Parameter replica: the contents of the new disk.
-    mutating func replacesDisk(of member: Int, by replica: Replica) {
+    mutating func replacesDisk(of member: Int, by replica: ReplicaModel) {
         for leader in replicas.indices
         where replicas[leader].acknowledgers.contains(member) && supports(member, leader) {
             replicas[leader].formerSupporters.insert(member)
@@ -43,7 +43,7 @@ extension ProtocolChecker {
 
     /// Seeds the history that one member had before this run.
     mutating func begins(with end: Ledger.Place, at member: Int) {
-        replicas[member] = Replica(at: end)
+        replicas[member] = ReplicaModel(at: end)
         grown = end
         // A majority starts blank, which is harmless only if it waits for all voters.
         hadLostQuorum = foundingWait != nil

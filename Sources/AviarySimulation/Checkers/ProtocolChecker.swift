@@ -17,7 +17,7 @@ struct ProtocolChecker {
     private(set) var violation: Violation?
     var ledger = Ledger()
     var history: History
-    var replicas: [Replica]
+    var replicas: [ReplicaModel]
     /// The logs that members had synced to disks that were replaced.
     var lostDisks: [(member: Int, durable: Ledger.Place)] = []
     /// The end of a single server's history before it grew into an ensemble.
@@ -31,7 +31,7 @@ struct ProtocolChecker {
     private var reusedEpochs = 0
     /// How often the history has forked.
     var forkCount: Int { losses.count + reusedEpochs }
-    /// `Replica.restoredAt` of the surviving history.
+    /// `ReplicaModel.restoredAt` of the surviving history.
     private(set) var restoredAt: Int64 = 0
     /// Whether a quorum of voters has ever been without data at the same time.
     var hadLostQuorum = false
@@ -57,7 +57,7 @@ struct ProtocolChecker {
         foundingWait =
             knobs.foundsWithAllVoters ? nil : min(knobs.initLimit * knobs.tick, 10_000_000) * 9 / 10
         history = History(TreeModel(knobs))
-        replicas = Array(repeating: Replica(), count: knobs.members)
+        replicas = Array(repeating: ReplicaModel(), count: knobs.members)
     }
 
     mutating func fail(_ invariant: Violation.Invariant, _ detail: String) {

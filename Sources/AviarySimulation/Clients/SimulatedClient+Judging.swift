@@ -228,7 +228,7 @@ extension SimulatedClient {
     }
 
     private func isLate(
-        _ watch: WatchList.Watch, _ change: Zxid, _ zxid: Zxid, _ simulator: Simulator
+        _ watch: WatchedPaths.Watch, _ change: Zxid, _ zxid: Zxid, _ simulator: Simulator
     ) {
         simulator.fail(
             .watchBeforeValue,

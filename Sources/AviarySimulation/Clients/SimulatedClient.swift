@@ -37,8 +37,8 @@ final class SimulatedClient {
     var lastXid: Int32 = 0
     var pending: Deque<ClientOperation> = []
     /// Watches by path, and the zxid since which they are set.
-    var dataWatches = WatchList()
-    var childWatches = WatchList()
+    var dataWatches = WatchedPaths()
+    var childWatches = WatchedPaths()
     var lastHeard: Int64 = 0
     var lastSent: Int64 = 0
     var connectedAt: Int64 = 0
@@ -166,7 +166,7 @@ extension Path {
 }
 
 /// Watches that are set, sorted by path.
-struct WatchList {
+struct WatchedPaths {
     struct Watch {
         let path: Path
         /// The client had seen all changes up to this zxid when it set the watch.

@@ -109,7 +109,7 @@ extension Simulator {
         if condition.isRecovering, !replica.isRecovering { checker.mayLoseData(server.member) }
         if let repair = server.state.repair {
             note("\(member.id) needs a repair: \(repair.cause.message)")
-            checker.replacesDisk(of: server.member, by: Replica())
+            checker.replacesDisk(of: server.member, by: ReplicaModel())
             checker.replicas[server.member].damagedLog = replica.damagedLog ?? replica.durable
             checker.replicas[server.member].restoredAt = replica.restoredAt
         } else if let noted {
@@ -122,7 +122,7 @@ extension Simulator {
                     .committedSurvives,
                     "\(member.id) votes with \(server.last), though it has committed \(noted)")
             } else if hasLostTail {
-                checker.replacesDisk(of: server.member, by: Replica(at: end))
+                checker.replacesDisk(of: server.member, by: ReplicaModel(at: end))
                 checker.replicas[server.member].restoredAt = replica.restoredAt
             }
             // A server cannot detect the loss of data after its last recorded commit point, so that

@@ -57,7 +57,7 @@ extension Simulator {
             statistics[.disksEmptied] += 1
             let list = member.image.files.first { $0.name == StoredMembership.name }?.bytes ?? []
             let left = replacement == .setAside ? [(name: FormerMembers.name, bytes: list)] : []
-            exchangeDisk(of: index, for: SimulatedDisk.Image(files: left), Replica())
+            exchangeDisk(of: index, for: SimulatedDisk.Image(files: left), ReplicaModel())
             checker.replicas[index].wasEmptied = true
         case .backup:
             guard let (image, replica, batchTimes) = member.backup else { return }
@@ -75,7 +75,8 @@ extension Simulator {
                 replica.isReplacing && replica.received.zxid == last
                 ? replica.received.place : replica.log
             exchangeDisk(
-                of: index, for: restored, Replica(at: checker.ledger.last(of: log, upTo: last)))
+                of: index, for: restored, ReplicaModel(at: checker.ledger.last(of: log, upTo: last))
+            )
             checker.replicas[index].restoredAt = epoch
             (member.hasOtherHistory, hadOtherHistory) = (true, true)
         case .foreign:
@@ -86,7 +87,7 @@ extension Simulator {
             // If the other ensemble's history has since become the surviving history, this disk is
             // an old copy of that history, and so a rollback.
             if checker.ledger.common(checker.history.end, end) != .start { rollBack() }
-            exchangeDisk(of: index, for: image, Replica(at: end))
+            exchangeDisk(of: index, for: image, ReplicaModel(at: end))
             (member.hasOtherHistory, hadOtherHistory) = (true, true)
         }
     }
@@ -98,7 +99,7 @@ extension Simulator {
     }
 
     private func exchangeDisk(
-        of index: Int, for image: SimulatedDisk.Image, _ replica: Replica
+        of index: Int, for image: SimulatedDisk.Image, _ replica: ReplicaModel
     ) {
         members[index].image = image
         members[index].damage = nil

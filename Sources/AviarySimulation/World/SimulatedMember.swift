@@ -53,7 +53,7 @@ final class SimulatedMember {
     /// getting it.
     var hasOtherHistory = false
     /// A backup of the disk, and the checker's view of its contents.
-    var backup: (image: SimulatedDisk.Image, replica: Replica, batchTimes: [Int64])?
+    var backup: (image: SimulatedDisk.Image, replica: ReplicaModel, batchTimes: [Int64])?
 
     init(_ index: Int, _ knobs: Knobs, clock: SimulatedClock, diskSeed: UInt64) {
         self.index = index

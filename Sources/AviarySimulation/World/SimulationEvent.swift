@@ -89,8 +89,8 @@ enum SimulationEvent {
 enum DiskReport {
     case persisted(Zxid)
     case epochsSaved
-    case truncated(after: Zxid, TreeBox?)
-    case reloaded(TreeBox)
+    case truncated(after: Zxid, SimulatedTreeBox?)
+    case reloaded(SimulatedTreeBox)
     case snapshotInstalled
     case snapshotEnded
     case stalled(Bool)

@@ -118,7 +118,8 @@ extension Simulator {
             server.mustStop = true
             try server.log.roll()
             report(
-                .reloaded(TreeBox(try server.state.recoverTree(from: &server.store))), to: server)
+                .reloaded(SimulatedTreeBox(try server.state.recoverTree(from: &server.store))),
+                to: server)
             server.mustStop = false
         case .truncate(let zxid, let reloads): try truncate(after: zxid, reloads: reloads, server)
         case .installSnapshot(let snapshot): try install(snapshot, server)
@@ -139,7 +140,8 @@ extension Simulator {
             ? FileCopies(member.disk, "snapshot.") { $0 > zxid } : nil
         do throws(StorageError) {
             try server.log.truncate(after: zxid, in: &server.store)
-            let tree = reloads ? TreeBox(try server.state.recoverTree(from: &server.store)) : nil
+            let tree =
+                reloads ? SimulatedTreeBox(try server.state.recoverTree(from: &server.store)) : nil
             kept?.putBack(member.disk)
             checker.hasTruncated(server.member)
             report(.truncated(after: zxid, tree), to: server)

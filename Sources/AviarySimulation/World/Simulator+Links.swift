@@ -287,7 +287,9 @@ extension Simulator {
         members[server.member].leaderContactAt = now
         if case .snap(let zxid) = messages.last {
             wire.snapshot = (
-                zxid, TreeReader(hashSeed: random.next(), extendedTypes: knobs.hasExternalClients)
+                zxid,
+                SimulatedTreeReader(
+                    hashSeed: random.next(), extendedTypes: knobs.hasExternalClients)
             )
         }
         step(server) { core, now, effects in
@@ -309,7 +311,7 @@ extension Simulator {
 
     /// - Returns: false if the snapshot has not fully arrived.
     private func takeTree(
-        _ snapshot: (zxid: Zxid, reader: TreeReader), _ wire: Wire, _ link: LinkID,
+        _ snapshot: (zxid: Zxid, reader: SimulatedTreeReader), _ wire: Wire, _ link: LinkID,
         _ server: LiveServer
     ) -> Bool {
         do throws(StorageError) {

@@ -98,7 +98,7 @@ final class Wire {
     var hasHistory = false
     var hasAcknowledgedHistory = false
     /// Reads the tree that follows a `snap`.
-    var snapshot: (zxid: Zxid, reader: TreeReader)?
+    var snapshot: (zxid: Zxid, reader: SimulatedTreeReader)?
     /// For an injected bug: a message that is held back, and delivered with the next one.
     var held: LeaderMessage?
 
@@ -144,7 +144,7 @@ protocol WireClient: AnyObject {
 }
 
 /// A box for the noncopyable reader.
-final class TreeReader {
+final class SimulatedTreeReader {
     private var reader: SnapshotStreamReader?
 
     init(hashSeed: UInt64, extendedTypes: Bool) {
@@ -152,16 +152,16 @@ final class TreeReader {
     }
 
     /// Consumes snapshot bytes, and returns the tree once it is complete.
-    func take(_ bytes: inout ByteBuffer, zxid: Zxid) throws(StorageError) -> TreeBox? {
+    func take(_ bytes: inout ByteBuffer, zxid: Zxid) throws(StorageError) -> SimulatedTreeBox? {
         guard var taken = reader.take() else { return nil }
         let isWhole = try taken.take(&bytes)
-        if isWhole { return TreeBox(taken.finish(zxid: zxid)) }
+        if isWhole { return SimulatedTreeBox(taken.finish(zxid: zxid)) }
         reader = consume taken
         return nil
     }
 }
 
-final class TreeBox {
+final class SimulatedTreeBox {
     private var tree: DataTree?
 
     init(_ tree: consuming DataTree) {

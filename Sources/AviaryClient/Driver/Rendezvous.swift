@@ -6,7 +6,7 @@ import Synchronization
 /// only reads the value and hops back to the task's own actor. Tasks of one actor therefore resume
 /// in the order in which they were given their values. Continuations do not guarantee that: a
 /// resumed task passes through the global executor, where tasks can be reordered.
-actor Handover<Value: Sendable>: SerialExecutor {
+actor Rendezvous<Value: Sendable>: SerialExecutor {
     private enum State {
         case new
         case awaited(UnownedJob)

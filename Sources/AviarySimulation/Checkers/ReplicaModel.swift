@@ -2,7 +2,7 @@ import AviaryWire
 import DequeModule
 
 /// The checker's view of one member's log, disk and tree.
-struct Replica {
+struct ReplicaModel {
     /// The end of the log, including unsynced entries.
     var log = Ledger.Place.start
     /// The end of the durable log.

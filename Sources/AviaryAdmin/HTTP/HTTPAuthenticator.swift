@@ -52,7 +52,7 @@ struct AdminPrincipal: Sendable {
 
 /// Authenticates every request to the admin server, by Apache's `Authorization` header, a client
 /// certificate, or the console's cookie.
-struct Authenticator: Sendable {
+struct HTTPAuthenticator: Sendable {
     let monitor: Monitor
     let logins: ConsoleLogins
 

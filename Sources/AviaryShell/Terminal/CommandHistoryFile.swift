@@ -2,7 +2,7 @@ import AviarySystem
 
 /// Lines that were typed in this session and in earlier sessions.
 @ShellActor
-final class HistoryFile {
+final class CommandHistoryFile {
     private static let limit = 1000
     private static let maximumByteCount = 1 << 30
 
