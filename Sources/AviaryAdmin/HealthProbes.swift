@@ -1,6 +1,7 @@
 import AviaryCore
 import AviaryServer
 import AviarySystem
+import AviaryText
 import AviaryWire
 import NIOHTTP1
 import Zab
@@ -35,7 +36,7 @@ struct HealthProbes: Sendable {
             )
         }
         var members: [(key: String, value: JSON)] = [
-            ("role", .string(mode)), ("zxid", .string("\(zxid)")),
+            ("role", .string(mode.rawValue)), ("zxid", .string("\(zxid)")),
         ]
         if isEmpty { members.append(("empty", .bool(true))) }
         let readiness = forPod ? pod?() : nil

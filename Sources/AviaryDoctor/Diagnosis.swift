@@ -1,3 +1,4 @@
+import AviaryText
 import AviaryWire
 import Zab
 
@@ -53,7 +54,7 @@ package struct Diagnosis: Sendable {
             ]
         }
         guard facts.configuration == nil,
-            facts.serving.contains(where: { $0.now.mode != "standalone" })
+            facts.serving.contains(where: { $0.now.mode != .standalone })
         else { return [] }
         return [
             Self.unknown(

@@ -1,3 +1,4 @@
+import AviaryText
 import AviaryWire
 import Zab
 
@@ -175,7 +176,7 @@ extension DoctorCheck {
             return .lacking("hash")
         }
         // The leader's tree is the reference, because learners copy it.
-        let reference = known.first { $0.now.mode == "leader" } ?? known.first
+        let reference = known.first { $0.now.mode == .leader } ?? known.first
         return .all(
             facts.serving.compactMap { member in
                 let advice =
@@ -235,7 +236,7 @@ extension DoctorCheck {
     /// The result of a check that needs the leader's data, when that data is missing. A standalone
     /// server needs no such check.
     private static func withoutLeader(_ facts: EnsembleFacts) -> Result {
-        facts.leader != nil || facts.serving.contains { $0.now.mode == "standalone" }
+        facts.leader != nil || facts.serving.contains { $0.now.mode == .standalone }
             ? .nothing : .missing("add the leader to --server")
     }
 }

@@ -232,7 +232,7 @@ extension DoctorCheck {
     /// a follower only its own.
     private static let fullTree = ofValues("tree-full") { member, facts in
         let mode = member.now.mode
-        guard mode == "leader" || mode == "standalone" || mode == "follower" && facts.leader == nil,
+        guard mode == .leader || mode == .standalone || mode == .follower && facts.leader == nil,
             let used = member.now.value("memory_tree_bytes"),
             let limit = member.now.value("memory_tree_limit_bytes"), limit > 0,
             used >= nearlyFullShare * limit
@@ -249,7 +249,7 @@ extension DoctorCheck {
                 + "\((limit / mebibyte).whole) MiB that the memory limit of \(owner) leaves for it. Writes that "
                 + "do not fit are refused with SystemError.",
             "Delete nodes, or raise that limit (memoryLimit, or the container's) as far as the machine has memory."
-                + (mode == "standalone"
+                + (mode == .standalone
                     ? ""
                     : " Do the same for voters with as low a limit, and restart one at a time.")
         )

@@ -1,3 +1,4 @@
+import AviaryText
 import AviaryWire
 import Zab
 
@@ -84,7 +85,7 @@ extension DoctorCheck {
         + "If a majority is lost for good, see aviary data recover-quorum --help."
 
     private static let twoWorlds = DoctorCheck("two-trees", comparesMembers: true) { facts in
-        let alone = facts.serving.filter { $0.now.mode == "standalone" }.map(\.name)
+        let alone = facts.serving.filter { $0.now.mode == .standalone }.map(\.name)
         let leaders = facts.members.distinctLeaders.map(\.name)
         let advice =
             "Back up every tree, and choose the one to keep. Stop the other servers, run aviary data set-aside "
@@ -123,7 +124,7 @@ extension DoctorCheck {
 
     private static let keeperExtensions = DoctorCheck("keeper-extensions") { facts in
         let own = facts.serving.filter {
-            $0.now.version?.isAviary == true && $0.now.mode != "standalone"
+            $0.now.version?.isAviary == true && $0.now.mode != .standalone
         }
         if own.isEmpty { return .nothing }
         if own.allSatisfy({ $0.now.values == nil }) { return .lacking("mntr") }
@@ -153,7 +154,7 @@ extension DoctorCheck {
             ])
         }
         guard let leader = facts.leader, voters > 1 else {
-            let isHidden = facts.serving.contains { $0.now.mode == "follower" }
+            let isHidden = facts.serving.contains { $0.now.mode == .follower }
             return isHidden ? .missing("add the leader to --server") : .nothing
         }
         if let view = facts.view, !view.configuration.groups.isEmpty {

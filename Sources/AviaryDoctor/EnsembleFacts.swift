@@ -1,4 +1,5 @@
 package import AviaryLoad
+package import AviaryText
 package import AviaryWire
 package import Zab
 
@@ -48,8 +49,8 @@ package struct EnsembleFacts: Sendable {
     /// Whether a probed server is known not to be a member: either its id is not in the member
     /// list, or it does not answer and all members were found at other addresses.
     package func isOutsider(_ server: MemberFacts) -> Bool {
-        guard let view, server.listedAs == nil, server.now.mode != "standalone",
-            server.now.mode != "leader"
+        guard let view, server.listedAs == nil, server.now.mode != .standalone,
+            server.now.mode != .leader
         else { return false }
         if let id = server.now.serverID { return view.configuration.member(id) == nil }
         return server.reach != .answers
@@ -62,7 +63,7 @@ package struct EnsembleFacts: Sendable {
     var isOfOneMember: Bool { members.count == 1 && configuration?.members.count ?? 1 > 1 }
     var serving: [MemberFacts] { members.filter { $0.now.mode != nil } }
     /// Whether any server can take writes. A read-only member serves, but has no quorum.
-    var hasQuorum: Bool { serving.contains { $0.now.mode != "read-only" } }
+    var hasQuorum: Bool { serving.contains { $0.now.mode != .readOnly } }
     var leader: MemberFacts? {
         let leaders = members.distinctLeaders
         return leaders.first { $0.id != nil && $0.id == view?.leader } ?? leaders.first
@@ -91,7 +92,7 @@ package struct EnsembleFacts: Sendable {
 
     /// The number of voters, as far as it is known.
     var voterCount: Int {
-        configuration?.voters.count ?? serving.count { $0.now.mode != "observer" }
+        configuration?.voters.count ?? serving.count { $0.now.mode != .observer }
     }
 }
 
@@ -191,7 +192,7 @@ package struct MemberSample: Sendable {
 
     package init() {}
 
-    package var mode: String? { server["Mode"] }
+    package var mode: ServerMode? { server["Mode"].flatMap(ServerMode.init) }
 
     package var serverID: ServerID? { setting("serverId").map { ServerID(Int64($0)) } }
 
@@ -221,7 +222,7 @@ package struct MemberSample: Sendable {
     }
 
     /// Whether the server is running without a quorum.
-    package var isLeaderless: Bool { isWithoutQuorum || mode == "read-only" }
+    package var isLeaderless: Bool { isWithoutQuorum || mode == .readOnly }
 
     package var zxid: Zxid? {
         guard let text = server["Zxid"], text.hasPrefix("0x") else { return nil }

@@ -1,3 +1,4 @@
+package import AviaryText
 package import AviaryWire
 package import Zab
 
@@ -20,7 +21,7 @@ package struct EnsembleView: Sendable {
     package struct Status: Sendable, Hashable {
         package var state: State
         /// The mode that `srvr` reports; nil unless the member is serving.
-        package var mode: String?
+        package var mode: ServerMode?
         package var zxid: Zxid?
         /// The address at which the member was probed; nil if no address is known to reach it.
         package var server: String?
@@ -34,7 +35,7 @@ package struct EnsembleView: Sendable {
         /// Whether the member has reported that it will not follow the leader.
         package var hasConflict: Bool { waiting?.contains("conflicts with the leader") == true }
 
-        package init(_ state: State, mode: String? = nil) {
+        package init(_ state: State, mode: ServerMode? = nil) {
             self.state = state
             self.mode = mode
         }
@@ -82,7 +83,7 @@ package struct EnsembleView: Sendable {
     package subscript(id: ServerID) -> Status { statuses[id] ?? Status(.unknown) }
 
     package var leader: ServerID? {
-        configuration.voters.first { self[$0].mode == "leader" && self[$0].state != .otherLeader }
+        configuration.voters.first { self[$0].mode == .leader && self[$0].state != .otherLeader }
     }
 
     /// The evidence for more than one leader, as a clause; nil if there is none.
@@ -148,14 +149,14 @@ package struct EnsembleView: Sendable {
     /// possible only if the count includes either none or all of those voters.
     private mutating func inferVoters(syncedFollowers: Int, unresponsive: [ServerID]) {
         let voters = configuration.voters
-        let seen = voters.count { self[$0].mode == "follower" && self[$0].state != .otherLeader }
+        let seen = voters.count { self[$0].mode == .follower && self[$0].state != .otherLeader }
         let unseen = syncedFollowers - seen
         let candidates = voters.count { self[$0].mode == nil }
         for id in voters where statuses[id] == nil {
             if unseen <= 0 {
                 statuses[id] = Status(.down)
             } else if unseen >= candidates, !unresponsive.contains(id) {
-                statuses[id] = Status(.inSync, mode: "follower")
+                statuses[id] = Status(.inSync, mode: .follower)
             }
         }
     }
@@ -166,7 +167,7 @@ extension [MemberFacts] {
     /// detected.
     package var distinctLeaders: [MemberFacts] {
         (filter { $0.id != nil } + filter { $0.id == nil }).reduce(into: []) { leaders, server in
-            if server.now.mode == "leader", !leaders.contains(where: server.isSameLeader) {
+            if server.now.mode == .leader, !leaders.contains(where: server.isSameLeader) {
                 leaders.append(server)
             }
         }
@@ -190,8 +191,8 @@ extension MemberFacts {
     fileprivate func isUnderAnotherLeader(than leader: MemberFacts?, _ leaderID: ServerID?) -> Bool
     {
         guard reach == .answers else { return false }
-        if now.mode == "leader" { return leader.map(isSameLeader) == false }
-        guard now.mode == "follower" || now.mode == "observer" else { return false }
+        if now.mode == .leader { return leader.map(isSameLeader) == false }
+        guard now.mode?.isLearner == true else { return false }
         if let named = now.leaderID, let leaderID { return named != leaderID }
         guard let own = now.zxid, let leading = leader?.now.zxid else { return false }
         return own.epoch > leading.epoch || own.epoch < leading.epoch && leading.counter > 0
@@ -207,7 +208,7 @@ extension EnsembleView.Status {
             } else if !sample.isLogWritable {
                 .logNotWritable
             } else {
-                ["leader", "follower", "observer"].contains(sample.mode) ? .inSync : .looking
+                sample.mode == .leader || sample.mode?.isLearner == true ? .inSync : .looking
             }
         self.init(state, mode: sample.mode)
         zxid = sample.zxid

@@ -2,6 +2,7 @@ import AviaryConfiguration
 import AviaryCore
 import AviaryServer
 import AviarySystem
+import AviaryText
 import AviaryWire
 import NIOCore
 import NIOHTTP1
@@ -211,7 +212,7 @@ extension AdminCommands {
                     ("data_dir_size", .number(sizes.data)), ("log_dir_size", .number(sizes.log)),
                     ("last_processed_zxid", .integer(status.zxid.rawValue)),
                     ("outstanding_requests", .number(status.outstandingCount)),
-                    ("server_state", .string(status.mode)),
+                    ("server_state", .string(status.mode.rawValue)),
                     ("avg_latency", .double(latency.average)),
                     ("max_latency", .integer(latency.maximum)),
                     ("min_latency", .integer(latency.minimum)),

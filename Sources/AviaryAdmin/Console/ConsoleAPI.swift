@@ -47,7 +47,7 @@ struct ConsoleAPI: Sendable {
         }
         return .object(
             [
-                ("version", .string(AviaryVersion.number)), ("mode", .string(core.mode)),
+                ("version", .string(AviaryVersion.number)), ("mode", .string(core.mode.rawValue)),
                 ("serves", .bool(core.serves)), ("zxid", .string("\(core.zxid)")),
                 ("nodes", .number(core.nodes)), ("bytes", .number(core.bytes)),
                 ("connections", .number(core.connections)), ("sessions", .number(core.sessions)),

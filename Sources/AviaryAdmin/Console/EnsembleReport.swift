@@ -2,6 +2,7 @@ import AviaryCore
 import AviaryDoctor
 import AviaryServer
 import AviarySystem
+import AviaryText
 import AviaryWire
 import Zab
 
@@ -40,14 +41,17 @@ struct EnsembleReport: Sendable {
         let status = view[member.id]
         let learner = learners.first { $0.server == member.id }
         // An observer's "leader" may be the follower that it is connected to.
-        let isOwnLeader = member.id == leader && view[own].mode == "follower"
+        let isOwnLeader = member.id == leader && view[own].mode == .follower
         var fields: [(key: String, value: JSON)] = [
             ("id", .string("\(member.id)")), ("observer", .bool(member.isObserver)),
             ("address", .string(member.addresses.first?.electionText ?? "")),
             ("own", .bool(member.id == own)),
-            ("leads", .bool(status.mode == "leader" || status.state == .unknown && isOwnLeader)),
+            ("leads", .bool(status.mode == .leader || status.state == .unknown && isOwnLeader)),
             ("state", .string(status.state.rawValue)),
-            ("mode", .string(status.mode ?? (status.state == .looking ? "looking" : "unknown"))),
+            (
+                "mode",
+                .string(status.mode?.rawValue ?? (status.state == .looking ? "looking" : "unknown"))
+            ),
         ]
         let sample = facts.members.first { $0.listedAs == member.id }
         if let problem = sample?.reach.problem ?? facts.failedGuesses[member.id] {

@@ -2,6 +2,7 @@ import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
 import AviarySystem
+package import AviaryText
 import AviaryWire
 import Zab
 
@@ -17,7 +18,7 @@ extension Metrics {
         text("version", AviaryVersion.zooKeeperText)
         let files = (open: OwnProcess.openFileCount, limit: OwnProcess.fileLimit)
         let now = driver.enter { core, _, now in
-            text("server_state", core.mode)
+            text("server_state", core.mode.rawValue)
             // Early, because collectd reads only the start of the answer.
             gauge("open_file_descriptor_count", files.open)
             gauge("max_file_descriptor_count", files.limit)
@@ -152,12 +153,12 @@ extension Metrics {
 
 extension ServerCore {
     /// The mode as `srvr` and `mntr` report it.
-    package var mode: String {
+    package var mode: ServerMode {
         switch role {
-        case .leading: isMember ? "leader" : "standalone"
-        case .following: "follower"
-        case .observing: "observer"
-        case .looking: isReadOnly ? "read-only" : "looking"
+        case .leading: isMember ? .leader : .standalone
+        case .following: .follower
+        case .observing: .observer
+        case .looking: isReadOnly ? .readOnly : .looking
         }
     }
 }

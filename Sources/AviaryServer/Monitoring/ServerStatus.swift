@@ -1,11 +1,12 @@
 package import AviaryCore
+package import AviaryText
 package import AviaryWire
 package import Zab
 
 /// A server's state at one moment. It is copied under the lock in O(1), and formatted without it.
 package struct ServerStatus: Sendable {
     package let now: Now
-    package let mode: String
+    package let mode: ServerMode
     package let role: QuorumPeer.Role
     package let isMember: Bool
     package let isReadOnly: Bool

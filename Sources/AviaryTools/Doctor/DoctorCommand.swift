@@ -113,7 +113,7 @@ extension Diagnosis {
 
     private var headline: String {
         let serving = facts.members.filter { $0.now.mode != nil }
-        let leader = serving.first { $0.now.mode == "leader" }.map { ", leader \($0.name)" } ?? ""
+        let leader = serving.first { $0.now.mode == .leader }.map { ", leader \($0.name)" } ?? ""
         let nodes =
             serving.compactMap { $0.now.server["Node count"] }.first.map { ", \($0) nodes" } ?? ""
         let version =

@@ -38,12 +38,12 @@ struct EnsembleRun: Sendable {
         }
         view = survey.view(of: current)
 
-        let leader = survey.servers.map(\.facts.now).first { $0.mode == "leader" }
+        let leader = survey.servers.map(\.facts.now).first { $0.mode == .leader }
         var handsOver = triesHandOver && leader?.version?.isAviary == true
         if case .transfer(to: .some) = change {
             // A hand-over to a specific successor works only if all voters run Aviary, because
             // Apache servers do not favour the successor in the election.
-            let followers = survey.servers.map(\.facts.now).filter { $0.mode == "follower" }
+            let followers = survey.servers.map(\.facts.now).filter { $0.mode == .follower }
             handsOver = handsOver && followers.allSatisfy { $0.version?.isAviary == true }
         }
 
@@ -210,7 +210,7 @@ struct EnsembleRun: Sendable {
         if status.hasConflict, let waiting = status.waiting {
             throw EnsembleRefusal(reason: "server \(id) cannot join: \(waiting)")
         }
-        if status.mode == "standalone" || status.mode == "leader" {
+        if status.mode == .standalone || status.mode == .leader {
             throw EnsembleRefusal(
                 reason:
                     "server \(id) serves a tree of its own; stop it, run `aviary data set-aside` "
@@ -311,6 +311,6 @@ extension EnsembleView {
         let status = self[id]
         return status.state == .inSync
             && status.zxid ?? configuration.version >= configuration.version
-            && (status.mode == "observer") == configuration.member(id)?.isObserver
+            && (status.mode == .observer) == configuration.member(id)?.isObserver
     }
 }

@@ -62,7 +62,8 @@ extension EnsembleView {
             json.add("id", member.id.rawValue)
             json.add("role", member.isObserver ? "observer" : "participant")
             json.add("state", status.state.rawValue)
-            json.add("mode", status.mode ?? (status.state == .looking ? "looking" : "unknown"))
+            json.add(
+                "mode", status.mode?.rawValue ?? (status.state == .looking ? "looking" : "unknown"))
             if let zxid = status.zxid {
                 json.add("zxid", hexadecimal: UInt64(bitPattern: zxid.rawValue))
             }
@@ -83,8 +84,8 @@ extension EnsembleView {
 extension EnsembleView.Status {
     fileprivate var text: String {
         switch state {
-        case .inSync, .looking: mode ?? "looking"
-        case .otherLeader: mode == "leader" ? "second leader" : "other leader"
+        case .inSync, .looking: mode?.rawValue ?? "looking"
+        case .otherLeader: mode == .leader ? "second leader" : "other leader"
         case .logNotWritable: "log not writable"
         case .down: "no answer"
         case .unknown: "unknown"

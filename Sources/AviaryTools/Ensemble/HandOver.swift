@@ -48,7 +48,7 @@ struct HandOver {
             if let successor {
                 if view.leader == successor { return }
                 if view[successor].state != .inSync { break }
-            } else if view[leader].mode == "leader" {
+            } else if view[leader].mode == .leader {
                 throw EnsembleRefusal(
                     reason: "server \(leader) was elected again; check the other voters with "
                         + "`aviary doctor`")
@@ -99,8 +99,8 @@ struct HandOver {
             let now = await client.view(of: view.configuration)
             let isOverdue = ContinuousClock.now - began > Self.reactionLimit
             let isSettled = successor.map { now.leader != nil && now[$0].state == .inSync } ?? true
-            if now[leader].mode == "follower", isSettled || isOverdue { return now }
-            if now[leader].mode == "leader", isOverdue {
+            if now[leader].mode == .follower, isSettled || isOverdue { return now }
+            if now[leader].mode == .leader, isOverdue {
                 return now[leader].zxid?.epoch == before[leader].zxid?.epoch ? nil : now
             }
             try await Task.sleep(for: EnsembleClient.pollInterval)

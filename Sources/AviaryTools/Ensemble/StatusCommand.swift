@@ -84,11 +84,11 @@ package struct StatusCommand: AsyncParsableCommand {
     /// The positions of the leaders, and of any standalone servers listed along with a leader;
     /// empty unless there are at least two such servers.
     private func writerIndices(among states: [MemberFacts], at hosts: [Host]) -> [Int] {
-        let leading = states.indices.filter { states[$0].now.mode == "leader" }
+        let leading = states.indices.filter { states[$0].now.mode == .leader }
         let distinct = leading.filter { index in
             !leading.contains { $0 < index && hosts[$0].isSame(as: hosts[index]) }
         }
-        let standalone = leading.isEmpty ? [] : states.filter { $0.now.mode == "standalone" }
+        let standalone = leading.isEmpty ? [] : states.filter { $0.now.mode == .standalone }
         let names = (distinct.map { states[$0] }.distinctLeaders + standalone).map(\.name)
         return names.count > 1 ? names.compactMap(states.map(\.name).firstIndex) : []
     }
@@ -96,7 +96,7 @@ package struct StatusCommand: AsyncParsableCommand {
     private func writers(among states: [MemberFacts], _ probe: ServerProbe) async -> [Writer] {
         await writerIndices(among: states, at: probe.hosts).concurrentMap { index in
             let (host, sample) = (probe.hosts[index], states[index].now)
-            if sample.mode == "standalone" { return Writer(host: host, role: .standalone) }
+            if sample.mode == .standalone { return Writer(host: host, role: .standalone) }
             var list = sample.memberList
             if list == nil { list = await probe.members(at: host) }
             let members = list.map {
@@ -167,7 +167,7 @@ extension MemberFacts {
         if let problem = reach.problem { return problem }
         if !now.isLogWritable { return "cannot write its log: the disk is full or hung" }
         if now.mode == nil { return "has no quorum, or is still starting" }
-        return now.mode == "read-only" ? "has no quorum, and is read-only" : nil
+        return now.mode == .readOnly ? "has no quorum, and is read-only" : nil
     }
 
     /// The number of client connections, excluding the connection that sent `srvr`.
@@ -184,7 +184,7 @@ extension MemberFacts {
         json.beginObject()
         json.add("server", name)
         json.add("serves", reasonNotServing == nil)
-        if let mode = now.mode { json.add("mode", mode) }
+        if let mode = now.mode { json.add("mode", mode.rawValue) }
         if let zxid = now.server["Zxid"] { json.add("zxid", zxid) }
         if let clients { json.add("clients", clients) }
         if let release { json.add("version", release) }

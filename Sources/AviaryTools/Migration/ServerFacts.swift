@@ -1,5 +1,6 @@
 import AviaryConfiguration
 import AviaryCore
+import AviaryText
 import Zab
 
 /// What a running server is and has. After a move, these need not be equal, but must be no worse.
@@ -7,27 +8,29 @@ struct ServerFacts {
     static let comparedNames = ["server.mode", "server.sockets", "server.zxid"]
 
     let release: ApacheRelease
-    let mode: String
+    let mode: ServerMode
     let zxid: UInt64
     /// Nil if the caller may not inspect the process.
     var sockets: [ListeningSocket]?
 
-    var isStandalone: Bool { mode == "standalone" }
+    var isStandalone: Bool { mode == .standalone }
 
     /// Reads the answer to `srvr`. Nil if the server is not serving.
     init?(status: String) {
         guard let version = status.firstMatch(of: /version: ([\d.]+)/),
-            let mode = status.firstMatch(of: /Mode: (\S+)/),
+            let mode = status.firstMatch(of: /Mode: (\S+)/).flatMap({
+                ServerMode(rawValue: String($0.1))
+            }),
             let zxid = status.firstMatch(of: /Zxid: 0x(\w+)/).flatMap({ UInt64($0.1, radix: 16) })
         else { return nil }
         (release, self.mode, self.zxid) = (
-            ApacheRelease(text: String(version.1)), String(mode.1), zxid
+            ApacheRelease(text: String(version.1)), mode, zxid
         )
     }
 
     var values: [String: String] {
         [
-            "server.version": release.text, "server.mode": mode,
+            "server.version": release.text, "server.mode": mode.rawValue,
             "server.zxid": "0x" + String(zxid, radix: 16),
             "server.sockets": sockets?.map(\.description).joined(separator: " ")
                 ?? ServerProfile.unknown,
@@ -40,7 +43,9 @@ struct ServerFacts {
         _ configuration: ServerConfiguration
     ) -> Bool {
         switch name {
-        case "server.mode": return mode != "read-only" && isStandalone == (recorded == "standalone")
+        case "server.mode":
+            return mode != .readOnly
+                && isStandalone == (ServerMode(rawValue: recorded) == .standalone)
         case "server.zxid", ServerProfile.rootZxid:
             let zxids = [recorded, value].compactMap { UInt64($0.trimmingPrefix("0x"), radix: 16) }
             return zxids.count == 2 && zxids[0] <= zxids[1]

@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryDoctor
+import AviaryText
 import AviaryWire
 import Zab
 
@@ -30,7 +31,7 @@ struct EnsembleSurvey: Sendable {
             server.facts.now.memberList.map { (list: $0, source: server.endpoint.host) }
         }.max { $0.list.version < $1.list.version }
         if known == nil, newest == nil {
-            for server in serving where newest == nil && server.facts.now.mode != "standalone" {
+            for server in serving where newest == nil && server.facts.now.mode != .standalone {
                 let host = server.endpoint.host
                 newest = await probe.members(at: host).map { ($0, host) }
             }

@@ -4,6 +4,7 @@ import AviaryCommandLine
 import AviaryConfiguration
 import AviaryDoctor
 import AviaryLoad
+import AviaryText
 import AviaryWire
 import Zab
 
@@ -72,8 +73,8 @@ struct ServerProbe: Sendable {
         var facts = await status(of: endpoint)
         if let mode = facts.now.mode {
             let needsValues =
-                mode == "leader"
-                || (mode == "follower" || mode == "observer") && facts.now.version?.isAviary == true
+                mode == .leader
+                || mode.isLearner && facts.now.version?.isAviary == true
             await ask(needsValues ? ["conf", "mntr"] : ["conf"], endpoint, into: &facts.now)
         }
         return EnsembleSurvey.Server(endpoint: endpoint, facts: facts)

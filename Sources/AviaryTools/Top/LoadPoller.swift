@@ -1,5 +1,6 @@
 import AviaryDoctor
 import AviaryLoad
+import AviaryText
 import AviaryWire
 import Zab
 
@@ -59,7 +60,7 @@ struct LoadPoller: Sendable {
     private var unreached: Answers {
         guard let configuration = survey.configuration else {
             let hasOthers = survey.servers.contains {
-                $0.facts.reach == .answers && $0.facts.now.mode != "standalone"
+                $0.facts.reach == .answers && $0.facts.now.mode != .standalone
             }
             return hasOthers
                 ? [
