@@ -4,16 +4,21 @@ import PackageDescription
 /// Set by Scripts/sanitize: `address` or `thread`.
 let sanitizer = Context.environment["AVIARY_SANITIZER"]
 
-let strict: [SwiftSetting] = [
-    .enableUpcomingFeature("ExistentialAny"),
-    .enableUpcomingFeature("InternalImportsByDefault"),
-    .enableUpcomingFeature("MemberImportVisibility"),
-    .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
-    .enableUpcomingFeature("InferIsolatedConformances"),
-    .enableUpcomingFeature("ImmutableWeakCaptures"),
-    .enableExperimentalFeature("Lifetimes"),
-    .strictMemorySafety(),
-]
+/// AVIARY_STRICT is set by .ci/run. A newer compiler or dependency may add a warning, which must not break a user's build.
+let warnings: [SwiftSetting] =
+    Context.environment["AVIARY_STRICT"] == nil ? [] : [.treatAllWarnings(as: .error)]
+
+let strict: [SwiftSetting] =
+    [
+        .enableUpcomingFeature("ExistentialAny"),
+        .enableUpcomingFeature("InternalImportsByDefault"),
+        .enableUpcomingFeature("MemberImportVisibility"),
+        .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
+        .enableUpcomingFeature("InferIsolatedConformances"),
+        .enableUpcomingFeature("ImmutableWeakCaptures"),
+        .enableExperimentalFeature("Lifetimes"),
+        .strictMemorySafety(),
+    ] + warnings
 
 /// For the targets on the path of every request, and the simulator. Their state is in values, whose exclusive access the compiler checks,
 /// so the only checks at run time would be those in NIO's inlined buffer code.
@@ -30,15 +35,29 @@ let inlined: [SwiftSetting] =
     ]
 
 /// For tests, which may use the library's experiments as freely but need no import discipline.
-let relaxed: [SwiftSetting] = [
-    .enableUpcomingFeature("ExistentialAny"),
-    .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
-    .enableExperimentalFeature("Lifetimes"),
+let relaxed: [SwiftSetting] =
+    [
+        .enableUpcomingFeature("ExistentialAny"),
+        .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
+        .enableExperimentalFeature("Lifetimes"),
+    ] + warnings
+
+/// For code that handles neither requests nor bulk data: it compiles in a quarter of the time. Without the
+/// second flag, the module would be parsed twice.
+let unoptimized: [SwiftSetting] = [
+    .unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"], .when(configuration: .release))
 ]
 
-/// Without the second flag, the module would be parsed twice.
-let withoutOptimization = SwiftSetting.unsafeFlags(
-    ["-Onone", "-no-emit-module-separately-wmo"], .when(configuration: .release))
+/// Unit tests see the target's internals. On the command line, the flag would apply to every dependency as
+/// well. This way one build serves the release and its tests.
+let testable: [SwiftSetting] = [.unsafeFlags(["-enable-testing"])]
+
+/// Optimizing a test takes longer than running it.
+func tests(_ name: String, of dependencies: [Target.Dependency], exclude: [String] = []) -> Target {
+    .testTarget(
+        name: name, dependencies: dependencies + ["TestSupport"], exclude: exclude,
+        swiftSettings: relaxed + unoptimized)
+}
 
 /// The release of `aviary` needs no Swift where it runs, and starts in half the time: the loader has
 /// no libraries of Swift to find and to bind. Nobody loads what could look for its symbols, so that
@@ -126,7 +145,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.7.3"),
     ],
     targets: [
-        .target(name: "AviaryWire", dependencies: [nioCore], swiftSettings: inlined),
+        .target(name: "AviaryWire", dependencies: [nioCore], swiftSettings: inlined + testable),
         .target(
             name: "AviaryDigests", dependencies: ["AviaryWire", "CDigests"], swiftSettings: strict),
         .target(name: "AviarySockets", dependencies: [nioCore], swiftSettings: strict),
@@ -139,78 +158,71 @@ let package = Package(
                 "AviaryDigests", "CCertificates", nioCore, nioSSL, nioTLS, x509, asn1, crypto,
                 cryptoExtras,
             ],
-            swiftSettings: strict),
+            swiftSettings: strict + testable),
         .target(
-            name: "Zab", dependencies: ["AviaryWire", nioCore, deque], swiftSettings: hot),
+            name: "Zab", dependencies: ["AviaryWire", nioCore, deque], swiftSettings: hot + testable
+        ),
         .target(
             name: "AviaryCore",
-            dependencies: ["AviaryWire", "Zab", "CChecksums", nioCore, deque, heap],
-            swiftSettings: hot),
+            dependencies: ["Zab", "CChecksums", nioCore, deque, heap],
+            swiftSettings: hot + testable),
         .target(
             name: "AviaryStorage",
-            dependencies: [
-                "AviaryCore", "AviaryText", "AviaryWire", "Zab", "CChecksums", "CZlib", deque,
-                nioCore,
-            ],
-            swiftSettings: hot),
-        .target(name: "AviaryText", dependencies: ["AviaryWire"], swiftSettings: strict),
+            dependencies: ["AviaryCore", "AviaryText", "CZlib", deque, nioCore],
+            swiftSettings: hot + testable),
+        .target(name: "AviaryText", dependencies: ["AviaryWire"], swiftSettings: strict + testable),
         .target(
             name: "AviarySystem",
-            dependencies: [
-                "AviaryText", "AviaryStorage", "AviaryCore", "AviaryWire", "CGlibc", "CJob",
-                nioCore,
-            ],
-            swiftSettings: strict),
+            dependencies: ["AviaryStorage", "CGlibc", "CJob", nioCore],
+            swiftSettings: strict + testable),
         .target(
             name: "AviaryConfiguration",
-            dependencies: [
-                "AviarySystem", "AviaryText", "AviaryTLS", "AviaryStorage", "AviaryCore", "Zab",
-                "AviaryDigests", "AviaryWire", nioCore, logging, crypto,
-            ],
-            swiftSettings: strict),
+            dependencies: ["AviarySystem", "AviaryTLS", nioCore, logging, crypto],
+            swiftSettings: strict + unoptimized + testable),
         .target(
-            name: "AviaryLoad", dependencies: ["AviaryCore", "AviaryWire"], swiftSettings: strict),
+            name: "AviaryLoad", dependencies: ["AviaryCore"], swiftSettings: strict + testable),
         .target(
-            name: "AviaryDoctor", dependencies: ["AviaryLoad", "AviaryText", "Zab", "AviaryWire"],
-            swiftSettings: strict),
+            name: "AviaryDoctor", dependencies: ["AviaryLoad", "AviaryText"],
+            swiftSettings: strict + unoptimized + testable),
         .target(
             name: "AviaryServer",
             dependencies: [
-                "AviaryConfiguration", "AviarySystem", "AviaryText", "AviaryTLS", "AviaryStorage",
-                "AviaryCore", "Zab", "AviaryDigests", "AviaryKerberos", "AviarySockets",
-                "AviaryLoad", "AviaryWire", "CFairLock", nioCore, nioPosix, deque, heap, logging,
+                "AviaryConfiguration", "AviaryKerberos", "AviarySockets", "AviaryLoad", "CFairLock",
+                nioCore, nioPosix, deque, heap, logging,
             ],
-            swiftSettings: strict),
+            swiftSettings: strict + testable),
         .target(
             name: "AviaryAdmin",
             dependencies: ["AviaryServer", "AviaryDoctor", "CConsole", nioHTTP1],
-            swiftSettings: strict),
+            swiftSettings: strict + testable),
         .target(
             name: "AviarySimulation",
-            dependencies: [
-                "AviaryStorage", "AviaryCore", "Zab", "AviaryWire", nioCore, deque,
-            ], swiftSettings: hot),
+            dependencies: ["AviaryStorage", nioCore, deque], swiftSettings: hot + testable),
         .target(
             name: "AviaryClient",
             dependencies: [
                 "AviaryWire", "AviaryDigests", "AviaryKerberos", "AviarySockets",
                 .target(name: "AviaryTLS", condition: .when(traits: ["TLS"])), nioCore, nioPosix,
                 deque, logging, lifecycle, metrics, tracing,
-            ], swiftSettings: strict),
+            ], swiftSettings: strict + testable),
         .target(
             name: "AviaryRecipes", dependencies: ["AviaryClient", deque, logging, lifecycle],
-            swiftSettings: strict),
+            swiftSettings: strict + testable),
         .target(
             name: "AviaryCommandLine",
-            dependencies: ["AviaryClient", "AviaryConfiguration", arguments], swiftSettings: strict),
+            dependencies: ["AviaryClient", "AviaryConfiguration", "AviaryLoad", arguments],
+            swiftSettings: strict + unoptimized + testable),
         .target(
-            name: "AviaryShell", dependencies: ["AviaryCommandLine", signals], swiftSettings: strict
+            name: "AviaryShell", dependencies: ["AviaryCommandLine", signals],
+            swiftSettings: strict + unoptimized + testable
         ),
         .target(
+            name: "AviaryBulkTools", dependencies: ["AviaryCommandLine", histogram, signals],
+            swiftSettings: strict + testable),
+        .target(
             name: "AviaryTools",
-            dependencies: [
-                "AviaryCommandLine", "AviaryRecipes", "AviaryDoctor", histogram, signals,
-            ], swiftSettings: strict),
+            dependencies: ["AviaryBulkTools", "AviaryRecipes", "AviaryDoctor", signals],
+            swiftSettings: strict + unoptimized + testable),
         .executableTarget(
             name: "aviary",
             dependencies: [
@@ -219,37 +231,34 @@ let package = Package(
                 // SwiftPM completes the module aliases of Tests/Traits only for a product's direct dependencies.
                 "AviaryDigests",
             ],
-            swiftSettings: strict, linkerSettings: standsAlone),
+            swiftSettings: strict + unoptimized, linkerSettings: standsAlone),
         .executableTarget(
             name: "Presence", dependencies: ["AviaryClient"], path: "Examples/Presence",
             swiftSettings: relaxed),
         // Takes part in recipes beside Curator and kazoo, for Tests/Live.
         .executableTarget(
-            name: "RecipePeer", dependencies: ["AviaryRecipes", "AviaryClient"],
-            path: "Tests/RecipePeer", swiftSettings: relaxed),
+            name: "RecipePeer", dependencies: ["AviaryRecipes"],
+            path: "Tests/RecipePeer", swiftSettings: relaxed + unoptimized),
         // The manual's service, for Scripts/service-faults.
         .executableTarget(
-            name: "RecipeService", dependencies: ["AviaryRecipes", "AviaryClient"],
-            path: "Tests/RecipeService", swiftSettings: relaxed + [withoutOptimization]),
+            name: "RecipeService", dependencies: ["AviaryRecipes"],
+            path: "Tests/RecipeService", swiftSettings: relaxed + unoptimized),
         // Recipes in a simulated world. Linked with what stands in for clocks and threads, so it is
         // nobody else's.
         .executableTarget(
             name: "RecipeSimulation",
             dependencies: [
-                "AviaryRecipes", "AviaryClient", "AviarySimulation", "AviaryCore",
-                "CSeededProcess", nioCore, nioEmbedded,
+                "AviaryRecipes", "AviarySimulation", "CSeededProcess", nioCore, nioEmbedded,
             ], path: "Tests/RecipeSimulation", swiftSettings: relaxed),
         // Linked with the counter of allocations, so it is nobody else's.
         .executableTarget(
             name: "MicroBenchmarks",
-            dependencies: [
-                "AviaryCore", "AviaryStorage", "AviaryWire", "CAllocationCounter", arguments,
-                nioCore,
-            ], path: "Benchmarks/Micro", swiftSettings: relaxed),
+            dependencies: ["AviaryStorage", "CAllocationCounter", arguments, nioCore],
+            path: "Benchmarks/Micro", swiftSettings: relaxed),
         // Servers for the tests of those who use Aviary.
         .target(
             name: "AviaryTesting",
-            dependencies: ["AviaryAdmin", "AviaryServer", "AviaryWire", logging],
+            dependencies: ["AviaryAdmin", logging],
             swiftSettings: strict),
 
         // gzip for snapshots; its header comes with what Swift itself needs on Linux.
@@ -277,10 +286,8 @@ let package = Package(
         // What is fuzzed, linked into tests and the fuzzer only.
         .target(
             name: "AviaryFuzzing",
-            dependencies: [
-                "AviaryAdmin", "AviaryServer", "AviaryTLS", "AviaryStorage", "AviaryCore",
-                "AviaryWire", "AviaryDigests", "AviaryRecipes", "Zab", nioCore, nioHTTP1, logging,
-            ], path: "Tests/Fuzzing/AviaryFuzzing", swiftSettings: relaxed),
+            dependencies: ["AviaryAdmin", "AviaryRecipes", nioCore, nioHTTP1, logging],
+            path: "Tests/Fuzzing/AviaryFuzzing", swiftSettings: relaxed),
         // Clocks, random numbers and threads that one seed decides; linked into RecipeSimulation only.
         .target(name: "CSeededProcess", path: "Tests/Support/CSeededProcess"),
         // Counts allocations; linked into tests only.
@@ -289,109 +296,33 @@ let package = Package(
         .target(
             name: "TestSupport", dependencies: ["AviaryServer", "AviaryClient"],
             path: "Tests/Support/TestSupport", swiftSettings: relaxed),
+        // The counts mean something only with optimization.
         .testTarget(
-            name: "AllocationTests", dependencies: ["CAllocationCounter", nioCore],
+            name: "AllocationTests", dependencies: ["CAllocationCounter", "TestSupport", nioCore],
             swiftSettings: relaxed),
-        .testTarget(
-            name: "AviaryWireTests", dependencies: ["AviaryWire", nioCore],
-            swiftSettings: relaxed),
-        .testTarget(
-            name: "AviaryRecipesTests",
-            dependencies: [
-                "AviaryRecipes", "AviaryClient", "AviaryTesting", "AviaryCore", nioCore,
-            ],
-            swiftSettings: relaxed),
-        .testTarget(
-            name: "AviaryDigestsTests",
-            dependencies: ["AviaryConfiguration", "AviaryDigests", "AviaryWire"],
-            swiftSettings: relaxed),
-        .testTarget(
-            name: "AviaryTLSTests", dependencies: ["AviaryTLS", nioEmbedded], swiftSettings: relaxed
-        ),
-        .testTarget(
-            name: "ZabTests",
-            dependencies: ["Zab", "AviaryCore", "AviaryWire", nioCore],
-            swiftSettings: relaxed),
-        .testTarget(
-            name: "AviaryCoreTests",
-            dependencies: [
-                "AviaryCore", "AviaryLoad", "Zab", "AviaryWire", "CGlibc",
-                nioCore,
-            ], swiftSettings: relaxed),
-        .testTarget(
-            name: "AviaryStorageTests",
-            dependencies: [
-                "AviaryStorage", "AviaryCore", "AviaryServer", "AviarySimulation", "AviaryWire",
-                nioCore,
-            ], swiftSettings: relaxed),
-        .testTarget(
-            name: "AviaryServerTests",
-            dependencies: [
-                "AviaryServer", "AviaryTLS", "AviaryStorage", "AviaryCore", "Zab", "AviaryWire",
-                "AviaryDigests", "AviarySockets", nioCore,
-                nioEmbedded,
-                nioPosix, logging,
-            ], swiftSettings: relaxed),
-        .testTarget(
-            name: "AviaryClientTests",
-            dependencies: [
-                "AviaryClient", "AviaryServer", "AviarySimulation", "AviaryCore", "AviaryWire",
-                nioCore, nioPosix, logging,
-            ], swiftSettings: relaxed),
-        .testTarget(
-            name: "AviaryConfigurationTests", dependencies: ["AviaryConfiguration"],
-            swiftSettings: relaxed),
-        .testTarget(
-            name: "AviaryDoctorTests", dependencies: ["AviaryDoctor"], swiftSettings: relaxed),
-        .testTarget(
-            name: "AviaryAdminTests", dependencies: ["AviaryAdmin", nioEmbedded],
-            swiftSettings: relaxed),
-        .testTarget(
-            name: "AviaryShellTests", dependencies: ["AviaryShell"], swiftSettings: relaxed),
-        .testTarget(
-            name: "AviaryToolsTests", dependencies: ["AviaryTools"], swiftSettings: relaxed),
-        .testTarget(
-            name: "AviaryTestingTests", dependencies: ["AviaryTesting", "AviaryClient"],
-            swiftSettings: relaxed),
-        .testTarget(
-            name: "AviarySimulationTests", dependencies: ["AviarySimulation"],
-            exclude: ["Scenarios"],
-            swiftSettings: relaxed),
-        .testTarget(
-            name: "AviaryFuzzingTests", dependencies: ["AviaryFuzzing"], swiftSettings: relaxed),
+        tests("AviaryWireTests", of: ["AviaryWire", nioCore]),
+        tests("AviaryRecipesTests", of: ["AviaryRecipes", "AviaryTesting", nioCore]),
+        tests("AviaryDigestsTests", of: ["AviaryConfiguration"]),
+        tests("AviaryTLSTests", of: ["AviaryTLS", nioEmbedded]),
+        tests("ZabTests", of: ["AviaryCore", nioCore]),
+        tests("AviaryCoreTests", of: ["AviaryLoad", "CGlibc", nioCore]),
+        tests("AviaryStorageTests", of: ["AviaryServer", "AviarySimulation", nioCore]),
+        tests("AviaryServerTests", of: ["AviaryServer", nioCore, nioEmbedded, nioPosix, logging]),
+        tests(
+            "AviaryClientTests",
+            of: ["AviaryClient", "AviaryServer", "AviarySimulation", nioCore, nioPosix, logging]),
+        tests("AviaryConfigurationTests", of: ["AviaryConfiguration"]),
+        tests("AviaryDoctorTests", of: ["AviaryDoctor"]),
+        tests("AviaryAdminTests", of: ["AviaryAdmin", nioEmbedded]),
+        tests("AviaryShellTests", of: ["AviaryShell"]),
+        tests("AviaryToolsTests", of: ["AviaryTools"]),
+        tests("AviaryTestingTests", of: ["AviaryTesting", "AviaryClient"]),
+        tests("AviarySimulationTests", of: ["AviarySimulation"], exclude: ["Scenarios"]),
+        tests("AviaryFuzzingTests", of: ["AviaryFuzzing"]),
     ]
 )
 
-// Unit tests see the internals of these modules. The flag is here, not on the command line, where it would
-// apply to every dependency as well: this way one build serves the release and its tests.
-let testable = [
-    "AviaryWire", "AviaryTLS", "Zab", "AviaryCore", "AviaryStorage", "AviaryServer",
-    "AviarySimulation", "AviaryClient", "AviaryRecipes", "AviaryText", "AviarySystem",
-    "AviaryConfiguration", "AviaryDoctor", "AviaryAdmin", "AviaryCommandLine", "AviaryShell",
-    "AviaryTools", "AviaryLoad",
-]
-for target in package.targets where testable.contains(target.name) {
-    target.swiftSettings?.append(.unsafeFlags(["-enable-testing"]))
-}
-
-// Optimizing a test takes longer than running it. Tests that count allocations need it, though.
-for target in package.targets where target.isTest {
-    target.dependencies.append("TestSupport")
-    if target.name != "AllocationTests" || sanitizer != nil {
-        target.swiftSettings?.append(withoutOptimization)
-    }
-}
-
-// These are not on the path of reads and writes, and without optimization they compile in a third of the time.
-let unoptimized = [
-    "AviaryCommandLine", "AviaryConfiguration", "AviaryDoctor", "AviaryShell", "aviary",
-    "RecipePeer",
-]
-for target in package.targets where unoptimized.contains(target.name) {
-    target.swiftSettings?.append(withoutOptimization)
-}
-
-// SwiftPM recompiles a target only when a direct dependency changes. A target that uses a type from further down would
+// SwiftPM 6.3 recompiles a target only when a direct dependency changes. A target that uses a type from further down would
 // keep its old layout, and corrupt memory. ARCHITECTURE.md says which of them a target may import.
 for target in package.targets {
     func names(in target: Target?) -> [String] {
@@ -438,9 +369,9 @@ if Context.environment["AVIARY_FUZZING"] != nil {
 // Only our own targets are instrumented, so the sanitizers share one build of the dependencies.
 if let sanitizer {
     // Optimizing these would take longer than the run.
-    let unoptimized = ["AviaryAdmin", "AviaryRecipes", "AviaryTLS", "AviaryTools"]
+    let large = ["AviaryAdmin", "AviaryRecipes", "AviaryTLS", "AviaryBulkTools", "AllocationTests"]
     for target in package.targets where target.type != .system {
-        if unoptimized.contains(target.name) { target.swiftSettings?.append(withoutOptimization) }
+        if large.contains(target.name) { target.swiftSettings? += unoptimized }
         target.swiftSettings?.append(.unsafeFlags(["-sanitize=\(sanitizer)"]))
         // In place of `standsAlone` too.
         target.linkerSettings = [.unsafeFlags(["-sanitize=\(sanitizer)"])]
@@ -460,9 +391,4 @@ if sanitizer == "thread" {
             name: "CSanitizedMutex", path: "Tests/Support/CSanitizedMutex",
             linkerSettings: [.unsafeFlags(wrapped)]))
     package.targets.first { $0.name == "aviary" }?.dependencies.append("CSanitizedMutex")
-}
-
-// Set by .ci/run. A newer compiler or dependency may add a warning, which must not break a user's build.
-if Context.environment["AVIARY_STRICT"] != nil {
-    for target in package.targets { target.swiftSettings?.append(.treatAllWarnings(as: .error)) }
 }

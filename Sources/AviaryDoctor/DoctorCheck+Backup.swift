@@ -1,4 +1,5 @@
 import AviaryText
+import Zab
 
 extension DoctorCheck {
     /// The same limits as in the alerts.

@@ -212,3 +212,10 @@ private struct DigitReader {
         return ["Z", "UTC", "GMT", "UT"].contains(name.uppercased()) ? .ahead(0) : .named("\(name)")
     }
 }
+
+extension Timestamp {
+    /// The time in the form `20261121T044612Z`, without colons, which are special to some programs.
+    package var forFileNames: String {
+        text.prefix { $0 != "." }.filter { $0 != "-" && $0 != ":" } + "Z"
+    }
+}

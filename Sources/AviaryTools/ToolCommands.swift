@@ -1,6 +1,7 @@
 package import ArgumentParser
+import AviaryBulkTools
 
-/// The subcommands of `aviary` that this target implements, in the groups of `aviary --help`.
+/// The subcommands of `aviary` that need no server, in the groups of `aviary --help`.
 package enum ToolCommands {
     package static let setup = CommandGroup(
         name: "Setup", subcommands: [InitCommand.self, CertificatesCommand.self])
@@ -11,19 +12,15 @@ package enum ToolCommands {
         name: "Operations",
         subcommands: [
             StatusCommand.self, DoctorCommand.self, TopCommand.self, ShedClientsCommand.self,
-            ReloadCommand.self, EnsembleCommand.self, BenchCommand.self,
+            ReloadCommand.self, EnsembleCommand.self, BulkCommands.bench,
         ])
     package static let data = CommandGroup(
         name: "Data",
-        subcommands: [
-            BackupCommand.self, RestoreCommand.self, DataCommand.self, LogCommand.self,
-            SnapshotCommand.self, ChangesCommand.self,
-        ])
+        subcommands: BulkCommands.data)
 
     /// The subcommands of `aviary migrate`, other than the one that needs the server's code.
-    package static let migration: [any ParsableCommand.Type] = [
-        CheckMigrationCommand.self, ExportTreeCommand.self, ImportTreeCommand.self,
-    ]
+    package static let migration: [any ParsableCommand.Type] =
+        [CheckMigrationCommand.self] + BulkCommands.migration
 
     /// The subcommands of `aviary container`, other than the command that starts a server.
     package static let container: [any ParsableCommand.Type] = [ContainerStatusCommand.self]

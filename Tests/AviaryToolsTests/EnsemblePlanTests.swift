@@ -1,5 +1,6 @@
 import AviaryCore
 import AviaryDoctor
+import AviaryText
 import AviaryWire
 import TestSupport
 import Testing
@@ -28,7 +29,9 @@ struct EnsemblePlanTests {
     ) -> EnsembleView {
         let leader = up.first { id in members.contains { $0.id == id && !$0.isObserver } }
         let statuses = members.map { member in
-            let mode = member.id == leader ? "leader" : member.isObserver ? "observer" : "follower"
+            let mode =
+                member.id == leader
+                ? ServerMode.leader : member.isObserver ? ServerMode.observer : ServerMode.follower
             var status: EnsembleView.Status =
                 up.contains(member.id) ? .init(.inSync, mode: mode) : .init(others)
             if up.contains(member.id) { status.server = "zk\(member.id):2181" }

@@ -4,7 +4,7 @@ import NIOCore
 import TestSupport
 import Testing
 
-@testable import AviaryTools
+@testable import AviaryBulkTools
 
 @Suite(.unit)
 struct FeedDecoderTests {

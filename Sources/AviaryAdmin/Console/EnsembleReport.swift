@@ -12,7 +12,7 @@ struct EnsembleReport: Sendable {
 
     func members(_ survey: MemberSurvey.Result) -> JSON {
         let facts = survey.facts
-        let mode = monitor.read { $0.mode }
+        let mode = monitor.read { $0.mode.rawValue }
         let common = [("mode", JSON.string(mode))] + monitor.names
         guard let configuration = facts.configuration else {
             return .object(common + [("members", .array([]))])

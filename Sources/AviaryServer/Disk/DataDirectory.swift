@@ -69,6 +69,17 @@ struct DataDirectory: ~Copyable {
         }
     }
 
+    private static func removeBackupMark(in files: inout PosixFiles, _ notes: inout [String])
+        throws(StorageError)
+    {
+        if try BackupLog.cursor(in: files) != nil {
+            notes.append(
+                "\(files.directory) was a continuous backup, which cannot be resumed now, and whose history "
+                    + "this server will purge; aviary restore leaves a backup unchanged")
+        }
+        try SelfContainedMark.remove(in: &files)
+    }
+
     private static func checkHasData(_ configuration: ServerConfiguration) throws(StorageError) {
         var finding = "there is no data in \(configuration.snapshotDirectory)"
         do {
@@ -115,12 +126,7 @@ struct DataDirectory: ~Copyable {
             try StandaloneInterlude.begin(after: tree.lastProcessedZxid, in: &dataFiles, &notes)
         }
         try logMark?.update(in: &dataFiles, logDirectory: logFiles.directory, notes: &notes)
-        if try BackupLog.cursor(in: dataFiles) != nil {
-            notes.append(
-                "\(dataPath) was a continuous backup, which cannot be resumed now, and whose history "
-                    + "this server will purge; aviary restore leaves a backup unchanged")
-        }
-        try SelfContainedMark.remove(in: &dataFiles)
+        try Self.removeBackupMark(in: &dataFiles, &notes)
         var statistics = DiskStatistics()
         statistics.recoveryTime.add(Clock.now.monotonicMilliseconds - start)
         statistics.transactionsLoaded.add(Int64(recovery.replayed))

@@ -1,3 +1,4 @@
+import AviaryCommandLine
 import AviaryStorage
 import AviarySystem
 import AviaryTLS

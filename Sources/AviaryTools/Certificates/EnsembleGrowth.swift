@@ -1,3 +1,4 @@
+import AviaryCommandLine
 import AviaryText
 import Zab
 

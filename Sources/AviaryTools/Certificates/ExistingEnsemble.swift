@@ -1,3 +1,4 @@
+import AviaryCommandLine
 import AviaryConfiguration
 import AviarySystem
 import AviaryWire

@@ -1,3 +1,4 @@
+import AviaryCommandLine
 import AviaryConfiguration
 import AviarySockets
 import AviaryTLS
@@ -143,13 +144,6 @@ struct ServerNames {
         }
         return isPlain && text.first.map { $0 != "-" && $0 != "." } == true && text.count < 254
     }
-}
-
-/// A usage error, with its remedy.
-struct UsageError: Error {
-    let reason: String
-
-    init(_ reason: String) { self.reason = reason }
 }
 
 extension Array where Element: Equatable {

@@ -1,3 +1,4 @@
+import AviaryCommandLine
 import AviaryText
 
 /// Where a server keeps its files on its own machine.

@@ -1,4 +1,5 @@
 import ArgumentParser
+import AviaryBulkTools
 import AviaryCommandLine
 import AviaryStorage
 import AviarySystem
@@ -25,7 +26,7 @@ struct ChartBackupCommand: AsyncParsableCommand {
 
     func run() async throws {
         let name = "backup-\(Timestamp(milliseconds: Clock.wallMilliseconds).forFileNames)"
-        try await BackupCommand.parse(["\(directory)/\(name)"]).run()
+        try await BulkCommands.backUp(["\(directory)/\(name)"])
         let others = (Files.names(in: directory) ?? []).filter { $0 != name }
         let complete = others.filter { $0.wholeMatch(of: /backup-\d{8}T\d{6}Z/) != nil }
         let interrupted = others.filter {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import AviaryCommandLine
 import AviaryConfiguration
 import AviaryStorage
 import AviarySystem

@@ -1,3 +1,4 @@
+import AviaryCommandLine
 import AviarySystem
 import AviaryWire
 import Zab

@@ -1,4 +1,5 @@
 import ArgumentParser
+import AviaryBulkTools
 import AviaryCommandLine
 import AviaryConfiguration
 import AviaryCore
@@ -78,9 +79,9 @@ struct PodVolume {
         // and so the same temporary name.
         NewDirectory(snapshots).abandon(inner: nil)
         if let backup {
-            return try RestoreCommand.parse([
+            return try BulkCommands.restore([
                 backup, dataDir, "--drop-ephemerals", "--forget-members",
-            ]).run()
+            ])
         }
         let target = RestoredDirectory(dataDir: dataDir)
         let empty = try Place.open(snapshots, Progress())

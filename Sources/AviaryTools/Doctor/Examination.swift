@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryCommandLine
 import AviaryDoctor
 import AviaryLoad
 import AviarySystem

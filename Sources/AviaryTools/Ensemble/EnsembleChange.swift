@@ -1,4 +1,5 @@
 import ArgumentParser
+import AviaryCommandLine
 import AviaryDoctor
 import AviaryWire
 import Zab
@@ -144,12 +145,6 @@ extension EnsembleConfiguration.Member {
         } catch {
             throw ValidationError("the line of server \(id) \(error.reason)")
         }
-    }
-
-    func with(isObserver: Bool) -> EnsembleConfiguration.Member {
-        EnsembleConfiguration.Member(
-            id: id, addresses: addresses, isObserver: isObserver, clientAddress: clientAddress,
-            secureClientAddress: secureClientAddress)
     }
 
     fileprivate func matches(_ listed: Self) -> Bool {

@@ -1,3 +1,4 @@
+import AviaryCommandLine
 import AviaryDoctor
 import AviaryWire
 import Zab

@@ -27,7 +27,9 @@ extension EnsembleView {
             if let waiting = self[id].waiting { output.line("server \(id): \(waiting)") }
         }
         let learners = configuration.ids.filter { $0 != leader && self[$0].state == .inSync }
-        if learners.contains(where: { self[$0].roundTripMilliseconds != nil }) {
+        if !learners.isEmpty,
+            configuration.ids.contains(where: { self[$0].roundTripMilliseconds != nil })
+        {
             let times = learners.map { id in
                 "server \(id) " + (self[id].roundTripMilliseconds.map { "\($0) ms" } ?? "unknown")
             }
@@ -91,10 +93,6 @@ extension EnsembleView.Status {
         case .unknown: "unknown"
         }
     }
-}
-
-extension [ServerID] {
-    var listed: String { map(\.description).joined(separator: ", ") }
 }
 
 extension EnsembleConfiguration.Member {

@@ -140,7 +140,7 @@ package struct StatusCommand: AsyncParsableCommand {
         for state in states {
             guard let mode = state.now.mode else { continue }
             table.add([
-                state.name, mode, state.now.server["Zxid"] ?? "-",
+                state.name, mode.rawValue, state.now.server["Zxid"] ?? "-",
                 state.clients.map { "\($0)" } ?? "-", state.release ?? "-",
             ])
         }

@@ -186,14 +186,3 @@ package struct ApacheMigration: ParsableArguments {
         try output.finish()
     }
 }
-
-extension ToolExit {
-    static func unusable(because error: any Error) -> any Error {
-        switch error {
-        case is ExitCode, is ValidationError: error
-        case let error as UsageError: unusable(error.reason)
-        case let error as StorageError: unusable(error.message)
-        default: unusable("\(error)")
-        }
-    }
-}

@@ -1,3 +1,4 @@
+import AviaryBulkTools
 import AviaryCommandLine
 import AviaryConfiguration
 import AviaryCore

@@ -1,3 +1,4 @@
+import AviaryCommandLine
 import AviaryConfiguration
 import AviaryStorage
 import AviarySystem

@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryCommandLine
 import AviaryTLS
 import NIOCore
 import NIOPosix

@@ -154,10 +154,10 @@ package struct EnsembleConfiguration: Sendable, Hashable {
 extension EnsembleConfiguration.Member {
     /// The endpoints that must be unique among members, as comparable text.
     ///
-    /// - Parameter withLocal: whether to include loopback and wildcard quorum addresses. Such
-    ///   client addresses are never included.
-    package func endpoints(withLocal: Bool) -> [String] {
-        let quorum = addresses.filter { withLocal || !HostText.isLocal(canonical: $0.host) }
+    /// Loopback and wildcard client addresses are left out.
+    package func endpoints() -> [String] {
+        let quorum =
+            addresses
             .flatMap {
                 [
                     HostText.text($0.host.lowercased(), ports: $0.quorumPort),

@@ -28,7 +28,7 @@ package struct MemberRules: Sendable {
     package mutating func add(_ member: EnsembleConfiguration.Member) -> Violation? {
         let id = member.id
         var clash = lowBytes.updateValue(id, forKey: id.rawValue & 0xff).map(Violation.sameLowByte)
-        for address in member.endpoints(withLocal: true) {
+        for address in member.endpoints() {
             guard let holder = addresses.updateValue(id, forKey: address) else { continue }
             clash = clash ?? .sameAddress(address, as: holder)
         }

@@ -4,7 +4,7 @@ import AviaryCommandLine
 import AviarySystem
 import AviaryText
 
-package struct BenchCommand: AsyncParsableCommand {
+struct BenchCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "bench",
         abstract: "Measure any ZooKeeper server's throughput and latency.",

@@ -1,15 +1,15 @@
-import AviaryStorage
+package import AviaryStorage
 import AviarySystem
 import AviaryWire
 
 /// A data directory that is built under a temporary name, and renamed when it is complete.
-struct NewDirectory {
+package struct NewDirectory {
     /// The final path.
-    let path: String
+    package let path: String
     /// The path while it is being built.
-    let temporaryPath: String
+    package let temporaryPath: String
 
-    init(_ path: String) {
+    package init(_ path: String) {
         let trimmed = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
         self.path = trimmed
         temporaryPath = "\(trimmed).unfinished-\(OwnProcess.id)"
@@ -17,7 +17,7 @@ struct NewDirectory {
 
     /// Returns nil if the path is absent or an empty directory. Otherwise returns the name of an
     /// entry in it, or the path itself.
-    static func whatIsIn(_ path: String, besides allowed: [String] = []) -> String? {
+    package static func whatIsIn(_ path: String, besides allowed: [String] = []) -> String? {
         switch FileKind(path) {
         case .absent: return nil
         case .file: return path
@@ -28,14 +28,14 @@ struct NewDirectory {
     }
 
     /// Renames the directory into place, durably.
-    func complete() throws(StorageError) {
+    package func complete() throws(StorageError) {
         try attempt("rename \(temporaryPath) to \(path)") {
             try Files.rename(temporaryPath, to: path)
         }
         try Self.syncParent(of: path)
     }
 
-    static func syncParent(of path: String) throws(StorageError) {
+    package static func syncParent(of path: String) throws(StorageError) {
         let slash = path.lastIndex(of: "/")
         let parent = slash.map { String(path[..<$0]) } ?? "."
         let directory = try attempt("open \(parent)") {
@@ -48,7 +48,7 @@ struct NewDirectory {
     /// Removes what was made under the temporary name; warns if that fails.
     ///
     /// - Parameter inner: the subdirectory that has the files; nil if they are at the top level.
-    func abandon(inner: String?) {
+    package func abandon(inner: String?) {
         let folder = inner.map { "\(temporaryPath)/\($0)" } ?? temporaryPath
         for name in Files.names(in: folder) ?? [] { try? Files.remove("\(folder)/\(name)") }
         for path in [folder, temporaryPath] { try? Files.remove(path) }
@@ -59,7 +59,9 @@ struct NewDirectory {
 }
 
 /// Runs a file operation, and turns its error into "cannot ACTION: reason".
-func attempt<Result>(_ action: String, _ body: () throws -> Result) throws(StorageError) -> Result {
+package func attempt<Result>(_ action: String, _ body: () throws -> Result) throws(StorageError)
+    -> Result
+{
     do {
         return try body()
     } catch {

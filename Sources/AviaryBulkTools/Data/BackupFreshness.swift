@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryCommandLine
 import AviaryConfiguration
 import AviaryCore
 import AviaryStorage

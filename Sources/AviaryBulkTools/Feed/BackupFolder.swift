@@ -1,11 +1,12 @@
-import AviaryStorage
+import AviaryCommandLine
+package import AviaryStorage
 import AviarySystem
 import AviaryText
 import AviaryWire
 
 /// The directory of a continuous backup. Its `version-2` has one unbroken history. When that cannot go on,
 /// it moves into a subdirectory, so that no restore can cross a gap unnoticed.
-struct BackupFolder: ~Copyable {
+package struct BackupFolder: ~Copyable {
     /// Why a history was set aside. The raw value begins its directory's name.
     enum Ending: String {
         case gap = "before-gap"
@@ -100,7 +101,7 @@ struct BackupFolder: ~Copyable {
     }
 
     /// Removes a directory that holds one history, whole or not.
-    static func removeBackup(_ directory: String) throws(StorageError) {
+    package static func removeBackup(_ directory: String) throws(StorageError) {
         try remove("\(directory)/\(Recovery.versionDirectory)")
         try remove(directory)
     }

@@ -4,7 +4,7 @@ import AviaryStorage
 import AviarySystem
 import AviaryWire
 
-package struct LogCommand: ParsableCommand {
+struct LogCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "log",
         abstract: "Print the transactions of log files, or check the files.",

@@ -1,3 +1,4 @@
+import AviaryCommandLine
 import AviaryConfiguration
 import AviaryCore
 import AviaryStorage

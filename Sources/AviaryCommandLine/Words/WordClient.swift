@@ -1,17 +1,16 @@
 import ArgumentParser
-import AviaryClient
-import AviaryCommandLine
-import AviaryConfiguration
+package import AviaryClient
+package import AviaryConfiguration
 import AviaryLoad
 import FoundationEssentials
-import NIOCore
+package import NIOCore
 
 /// Sends an `OwnWord` with every login that a session would have: certificate, SASL and `--auth`.
-struct WordClient: Sendable {
+package struct WordClient: Sendable {
     /// Plaintext, without a login.
-    static let anonymous = WordClient()
+    package static let anonymous = WordClient()
 
-    private(set) var transport = Transport.tcp
+    package private(set) var transport = Transport.tcp
     private var sasl: SASLInitiator?
     private var login = WordLogin()
 
@@ -28,7 +27,7 @@ struct WordClient: Sendable {
     private init() {}
 
     /// - Throws: an exit code if a file for TLS cannot be used.
-    init(_ client: ClientConfiguration) throws {
+    package init(_ client: ClientConfiguration) throws {
         login.auth = client.credentials.first.map {
             "\($0.scheme):\(String(decoding: $0.credential, as: UTF8.self))"
         }
@@ -43,7 +42,7 @@ struct WordClient: Sendable {
     /// Logs in, and sends a word. The caller closes the connection.
     ///
     /// - Parameter inner: the word that follows `diag`.
-    func open(
+    package func open(
         _ word: OwnWord, inner: String = "", _ query: (any Encodable)? = nil, at host: Host,
         silenceLimit: TimeAmount
     ) async throws(WordFailure) -> WordConnection {
@@ -67,7 +66,7 @@ struct WordClient: Sendable {
 
     /// The whole answer, which is empty if the server does not know the word, and the connection's
     /// `loginNote`.
-    func answer(
+    package func answer(
         to word: OwnWord, inner: String = "", _ query: (any Encodable)? = nil, at host: Host,
         silenceLimit: TimeAmount = FourLetterProbe.limit
     ) async throws(WordFailure) -> (text: String, loginNote: String) {
@@ -84,7 +83,7 @@ struct WordClient: Sendable {
     }
 
     /// Nil if the server does not know the word.
-    func reply(to word: OwnWord, _ query: (any Encodable)? = nil, at host: Host)
+    package func reply(to word: OwnWord, _ query: (any Encodable)? = nil, at host: Host)
         async throws(WordFailure) -> WordReply?
     {
         let text = try await answer(to: word, query, at: host, silenceLimit: .seconds(10)).text

@@ -1,15 +1,15 @@
-import AviaryStorage
+package import AviaryStorage
 import AviarySystem
 import AviaryWire
 import Zab
 
 /// Reads and writes the `former-members` file in a `dataDir`; see `FormerMembers`.
-struct FormerMembersFile {
+package struct FormerMembersFile {
     private let dataDir: String
 
     var path: String { "\(dataDir)/\(FormerMembers.name)" }
 
-    init(in dataDir: String) {
+    package init(in dataDir: String) {
         self.dataDir = dataDir
     }
 
@@ -48,11 +48,7 @@ struct FormerMembersFile {
     }
 
     /// Empties the file, if it lists members.
-    func forget() throws(StorageError) {
+    package func forget() throws(StorageError) {
         if try read() != nil { try write(nil) }
     }
-}
-
-extension EnsembleConfiguration {
-    var ids: [ServerID] { members.map(\.id) }
 }

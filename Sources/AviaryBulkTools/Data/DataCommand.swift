@@ -7,7 +7,7 @@ import AviaryText
 import AviaryWire
 import Zab
 
-package struct DataCommand: ParsableCommand {
+struct DataCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "data",
         abstract: "Verify, repair or recover a server's data.",

@@ -7,7 +7,7 @@ import AviaryText
 import AviaryWire
 import Zab
 
-package struct RestoreCommand: ParsableCommand {
+struct RestoreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore",
         abstract: "Create a data directory from a backup, as of any transaction in it.",

@@ -1,12 +1,13 @@
-import AviaryCore
-import AviaryStorage
+import AviaryCommandLine
+package import AviaryCore
+package import AviaryStorage
 import AviarySystem
 
 /// A `dataDir` that gets a recovered tree as its only snapshot.
-struct RestoredDirectory {
+package struct RestoredDirectory {
     let dataDir: String
 
-    init(dataDir: String) {
+    package init(dataDir: String) {
         self.dataDir = dataDir
     }
 
@@ -47,7 +48,7 @@ struct RestoredDirectory {
 
     /// Chooses an epoch higher than any that clients may have seen, in the restore source or in
     /// this directory's set-aside data.
-    func chooseEpoch(
+    package func chooseEpoch(
         named: Int64?, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
     ) throws(StorageError) -> Int64 {
         let known = max(
@@ -63,7 +64,7 @@ struct RestoredDirectory {
     /// - Parameter clearDirectory: called once the new files are verified, before they are renamed
     ///   into place.
     /// - Returns: the names of the epoch files.
-    func write(
+    package func write(
         _ tree: borrowing DataTree, epoch: Int64?, historyID: UInt64? = nil,
         epochsFrom files: borrowing ServerFiles,
         clearDirectory: () throws(StorageError) -> Void = {}

@@ -1,20 +1,20 @@
-import AviaryConfiguration
-import AviaryStorage
+package import AviaryConfiguration
+package import AviaryStorage
 import AviarySystem
 
 /// A server's `dataDir` and `dataLogDir`, from a command's arguments.
-struct ServerDirectories {
+package struct ServerDirectories {
     let dataDir: String
     let logDir: String
     /// The server's configuration; nil if a directory was named instead of a `zoo.cfg`.
-    let configuration: ServerConfiguration?
+    package let configuration: ServerConfiguration?
     /// Whether the log directory was specified, by a `zoo.cfg` or by the operator.
     let isLogDirStated: Bool
     /// Whether `logDir` comes from the `zoo.cfg`.
     private let isLogDirConfigured: Bool
 
     /// - Parameter path: a `zoo.cfg`, a `dataDir`, or the `version-2` in it.
-    init(_ path: String, logDir: String?) throws(StorageError) {
+    package init(_ path: String, logDir: String?) throws(StorageError) {
         configuration = FileKind(path) == .file ? try Self.read(path) : nil
         dataDir = configuration?.dataDir ?? path
         self.logDir = logDir ?? configuration?.dataLogDir ?? path

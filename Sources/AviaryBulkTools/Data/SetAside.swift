@@ -1,3 +1,4 @@
+import AviaryCommandLine
 import AviaryConfiguration
 import AviaryStorage
 import AviarySystem
@@ -166,12 +167,5 @@ extension SetAside {
             latest = max(latest, Int64(Zxid(value).epoch))
         }
         return latest
-    }
-}
-
-extension Timestamp {
-    /// The time in the form `20261121T044612Z`, without colons, which are special to some programs.
-    var forFileNames: String {
-        text.prefix { $0 != "." }.filter { $0 != "-" && $0 != ":" } + "Z"
     }
 }

@@ -1,18 +1,18 @@
-import AviaryClient
-import NIOCore
+package import AviaryClient
+package import NIOCore
 import NIOPosix
 
 /// A connection for one of Aviary's own words. It reads from its socket only on request, so a slow
 /// consumer slows the server's stream.
-struct WordConnection: Sendable {
+package struct WordConnection: Sendable {
     private let channel: any Channel
     private let inbox: NIOLoopBound<Inbox>
     /// A server that is silent for this long is given up.
     private let silenceLimit: TimeAmount
     /// Whether the server hung up on a SASL login, so that the word was sent without it.
-    var lacksSASL = false
+    package var lacksSASL = false
 
-    static func open(
+    package static func open(
         _ host: Host, over transport: Transport, silenceLimit: TimeAmount
     ) async throws(WordFailure) -> WordConnection {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
@@ -35,10 +35,10 @@ struct WordConnection: Sendable {
         }
     }
 
-    func send(_ bytes: ByteBuffer) { channel.writeAndFlush(bytes, promise: nil) }
+    package func send(_ bytes: ByteBuffer) { channel.writeAndFlush(bytes, promise: nil) }
 
     /// Waits for the next bytes.
-    func read() async throws(WordFailure) -> ByteBuffer {
+    package func read() async throws(WordFailure) -> ByteBuffer {
         do {
             return try await channel.eventLoop.flatSubmit {
                 inbox.value.next(on: channel, within: silenceLimit)
@@ -49,7 +49,7 @@ struct WordConnection: Sendable {
     }
 
     /// The next bytes; nil if the connection has ended, in order or not.
-    func readUnlessEnded() async throws(WordFailure) -> ByteBuffer? {
+    package func readUnlessEnded() async throws(WordFailure) -> ByteBuffer? {
         do {
             return try await read()
         } catch {
@@ -59,13 +59,13 @@ struct WordConnection: Sendable {
     }
 
     /// The text to add to the server's refusal.
-    var loginNote: String {
+    package var loginNote: String {
         lacksSASL
             ? "; this server runs an earlier release, which takes only --auth or a certificate here"
             : ""
     }
 
-    func close() { channel.close(promise: nil) }
+    package func close() { channel.close(promise: nil) }
 
     private final class Inbox: ChannelInboundHandler {
         typealias InboundIn = ByteBuffer

@@ -1,10 +1,10 @@
-import AviaryStorage
+package import AviaryStorage
 import AviarySystem
 
 /// Durable changes to small text files.
-enum FileText {
+package enum FileText {
     /// Reads a text file. Returns nil if the file does not exist.
-    static func read(_ path: String) throws(StorageError) -> String? {
+    package static func read(_ path: String) throws(StorageError) -> String? {
         do throws(TextFileError) {
             return try readTextFile(path, mayBeLatin1: true)
         } catch {
@@ -16,11 +16,14 @@ enum FileText {
     /// Fails if the file exists.
     ///
     /// - Parameter isSecret: only this user may read it.
-    static func write(_ text: String, to path: String, isSecret: Bool) throws(StorageError) {
+    package static func write(_ text: String, to path: String, isSecret: Bool) throws(StorageError)
+    {
         try write(Array(text.utf8), to: path, isSecret: isSecret)
     }
 
-    static func write(_ bytes: [UInt8], to path: String, isSecret: Bool) throws(StorageError) {
+    package static func write(_ bytes: [UInt8], to path: String, isSecret: Bool)
+        throws(StorageError)
+    {
         let file = try attempt("make \(path)") {
             try Descriptor.open(path, .createNew, permissions: isSecret ? 0o600 : 0o644)
         }
@@ -33,7 +36,7 @@ enum FileText {
 
     /// Creates or replaces a file atomically. A replaced file keeps its owner, group and mode,
     /// since a server may need to read it. However, a secret file is never left world-readable.
-    static func replace(_ path: String, with text: String, isSecret: Bool = false)
+    package static func replace(_ path: String, with text: String, isSecret: Bool = false)
         throws(StorageError)
     {
         let temporary = "\(path).unfinished-\(OwnProcess.id)"
@@ -55,12 +58,12 @@ enum FileText {
         }
     }
 
-    static func rename(_ path: String, to other: String) throws(StorageError) {
+    package static func rename(_ path: String, to other: String) throws(StorageError) {
         try attempt("rename \(path) to \(other)") { try Files.rename(path, to: other) }
         try NewDirectory.syncParent(of: other)
     }
 
-    static func remove(_ path: String) throws(StorageError) {
+    package static func remove(_ path: String) throws(StorageError) {
         try attempt("remove \(path)") { try Files.remove(path) }
         try NewDirectory.syncParent(of: path)
     }

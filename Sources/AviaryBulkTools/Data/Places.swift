@@ -1,16 +1,16 @@
 import ArgumentParser
-import AviaryCommandLine
+package import AviaryCommandLine
 import AviaryCore
-import AviaryStorage
-import AviarySystem
+package import AviaryStorage
+package import AviarySystem
 import AviaryText
 import AviaryWire
 
 /// Read-only access to a server's files.
-typealias ServerFiles = ReadOnlyFiles<PosixFiles>
+package typealias ServerFiles = ReadOnlyFiles<PosixFiles>
 
 /// The file or directory that a path on the command line names.
-struct Place: Hashable {
+package struct Place: Hashable {
     /// The directory that directly contains the files, as in `/var/lib/aviary/version-2`.
     let directory: String
     /// The file's name; nil if the path names a directory.
@@ -53,7 +53,7 @@ struct Place: Hashable {
         try Self.open(directory, progress)
     }
 
-    static func open(
+    package static func open(
         _ directory: String, replacement: Int? = nil, _ progress: Progress
     ) throws(StorageError) -> ServerFiles {
         ReadOnlyFiles(try PosixFiles(reading: directory), replacement: replacement) {
@@ -65,7 +65,7 @@ struct Place: Hashable {
 extension Recovery.Settings {
     /// The tools' recovery settings. They always recognize TTL nodes, whether or not the server
     /// enables them.
-    static var tools: Recovery.Settings {
+    package static var tools: Recovery.Settings {
         var settings = Recovery.Settings(hashSeed: .random(in: 1...UInt64.max))
         settings.extendedTypes = true
         return settings

@@ -9,7 +9,7 @@ import AviaryText
 import AviaryWire
 import UnixSignals
 
-package struct BackupCommand: AsyncParsableCommand {
+struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
         abstract: "Back up a server, from its files or over the network.",

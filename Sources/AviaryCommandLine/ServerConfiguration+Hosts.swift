@@ -1,17 +1,17 @@
-import AviaryClient
+package import AviaryClient
 import AviaryConfiguration
 import AviaryWire
 import Zab
 
 /// Where a command on the server's own machine reaches it.
 extension ServerConfiguration {
-    var plainHost: Host? { Self.localHost(clientPortAddress, clientPort) }
+    package var plainHost: Host? { Self.localHost(clientPortAddress, clientPort) }
 
-    var secureHost: Host? {
+    package var secureHost: Host? {
         Self.localHost(encryption.secureClientPortAddress, encryption.secureClientPort)
     }
 
-    static func localHost(_ address: String?, _ port: Int) -> Host? {
+    package static func localHost(_ address: String?, _ port: Int) -> Host? {
         let name = address.flatMap {
             HostText.isWildcard(canonical: HostText.canonical($0)) ? nil : $0
         }

@@ -6,7 +6,7 @@ import AviarySystem
 import AviaryText
 import AviaryWire
 
-package struct SnapshotCommand: ParsableCommand {
+struct SnapshotCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "snapshot",
         abstract: "Print the tree of a snapshot, or compare or check snapshots.",

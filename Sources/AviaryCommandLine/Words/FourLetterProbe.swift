@@ -1,20 +1,20 @@
-import AviaryClient
-import NIOCore
+package import AviaryClient
+package import NIOCore
 import NIOPosix
 
 /// Sends one four letter word to a server, and reads the answer.
-struct FourLetterProbe: Sendable {
-    let host: Host
-    let transport: Transport
-    static let limit = TimeAmount.seconds(3)
+package struct FourLetterProbe: Sendable {
+    package let host: Host
+    package let transport: Transport
+    package static let limit = TimeAmount.seconds(3)
 
-    init(host: String, port: Int, over transport: Transport = .tcp) {
+    package init(host: String, port: Int, over transport: Transport = .tcp) {
         self.host = Host(name: host, port: port)
         self.transport = transport
     }
 
     /// Returns the answer to a word, or nil if no answer arrives in time.
-    func ask(_ word: String) async -> String? {
+    package func ask(_ word: String) async -> String? {
         do throws(ConnectionFailure) {
             return try await answer(to: word)
         } catch {
@@ -26,7 +26,7 @@ struct FourLetterProbe: Sendable {
     /// answering.
     ///
     /// - Throws: if the connection fails or times out.
-    func answer(to word: String) async throws(ConnectionFailure) -> String {
+    package func answer(to word: String) async throws(ConnectionFailure) -> String {
         let answer = MultiThreadedEventLoopGroup.singleton.any().makePromise(of: String.self)
         do {
             let channel = try await connect()
@@ -63,12 +63,12 @@ struct FourLetterProbe: Sendable {
 }
 
 /// Sends a word, and collects the reply until the server closes the connection.
-final class WordExchange: ChannelInboundHandler {
-    typealias InboundIn = ByteBuffer
-    typealias OutboundOut = ByteBuffer
+package final class WordExchange: ChannelInboundHandler {
+    package typealias InboundIn = ByteBuffer
+    package typealias OutboundOut = ByteBuffer
 
     /// The limit on an answer's size, which is more than any server sends.
-    static let maximumResponseBytes = 8 << 20
+    package static let maximumResponseBytes = 8 << 20
 
     private let word: String
     private let ended: (_ answer: String, _ failure: (any Error)?) -> Void
@@ -76,26 +76,30 @@ final class WordExchange: ChannelInboundHandler {
     private var failure: (any Error)?
 
     /// - Parameter ended: called once, with the answer and the first error, if any.
-    init(_ word: String, ended: @escaping (_ answer: String, _ failure: (any Error)?) -> Void) {
+    package init(
+        _ word: String, ended: @escaping (_ answer: String, _ failure: (any Error)?) -> Void
+    ) {
         self.word = word
         self.ended = ended
     }
 
-    func handlerAdded(context: ChannelHandlerContext) {
+    package func handlerAdded(context: ChannelHandlerContext) {
         guard context.channel.isActive else { return ended("", nil) }
         context.writeAndFlush(wrapOutboundOut(ByteBuffer(string: word)), promise: nil)
         context.channel.setOption(.autoRead, value: true).whenFailure { _ in }
     }
 
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         text.writeImmutableBuffer(unwrapInboundIn(data))
         if text.readableBytes > Self.maximumResponseBytes { context.close(promise: nil) }
     }
 
-    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+    package func errorCaught(context: ChannelHandlerContext, error: any Error) {
         if failure == nil { failure = error }
         context.close(promise: nil)
     }
 
-    func channelInactive(context: ChannelHandlerContext) { ended(String(buffer: text), failure) }
+    package func channelInactive(context: ChannelHandlerContext) {
+        ended(String(buffer: text), failure)
+    }
 }

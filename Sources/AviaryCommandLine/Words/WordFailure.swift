@@ -1,14 +1,14 @@
-import AviaryClient
+package import AviaryClient
 import AviaryTLS
 
 /// Why a word was not answered. The description continues a sentence that starts with the server's name.
-enum WordFailure: Error, Equatable, CustomStringConvertible {
+package enum WordFailure: Error, Equatable, CustomStringConvertible {
     case connection(ConnectionFailure)
     /// The server has rejected the certificate or the SASL login, so that retrying is futile.
     case login(String)
     case busy
 
-    init(_ error: any Error) {
+    package init(_ error: any Error) {
         if let failure = error as? WordFailure {
             self = failure
         } else if let failure = error as? TLSFailure ?? TLSFailure(explaining: error),
@@ -20,7 +20,7 @@ enum WordFailure: Error, Equatable, CustomStringConvertible {
         }
     }
 
-    var description: String {
+    package var description: String {
         switch self {
         case .connection(let failure): failure.description
         case .login(let reason): reason

@@ -1,0 +1,18 @@
+package import AviaryWire
+package import Zab
+
+extension [ServerID] {
+    package var listed: String { map(\.description).joined(separator: ", ") }
+}
+
+extension EnsembleConfiguration.Member {
+    package func with(isObserver: Bool) -> EnsembleConfiguration.Member {
+        EnsembleConfiguration.Member(
+            id: id, addresses: addresses, isObserver: isObserver, clientAddress: clientAddress,
+            secureClientAddress: secureClientAddress)
+    }
+}
+
+extension EnsembleConfiguration {
+    package var ids: [ServerID] { members.map(\.id) }
+}
