@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import signal
 import unittest
 from unittest import mock
@@ -39,8 +40,23 @@ def pytest_itemcollected(item):
         item.add_marker(name)
 
 
-def pytest_collection_modifyitems(items):
+def check_selectors(config, items):
+    """pytest ignores a misspelled word as long as another one selects a test."""
+
+    def words(expression):
+        return sorted(set(re.findall(r"[^\s()]+", expression)) - {"and", "or", "not"})
+
+    names = " ".join(keyword for item in items for keyword in item.keywords).lower()
+    unknown = [word for word in words(config.option.markexpr) if word not in groups.MARKERS]
+    unknown += [word for word in words(config.option.keyword) if word.lower() not in names]
+    if unknown:
+        raise pytest.UsageError(f"no test matches {', '.join(unknown)}")
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(config, items):
     """Files with long tests start first, so that no worker is left with one at the end."""
+    check_selectors(config, items)
     items.sort(key=lambda item: not hasattr(item.module, "TIME_LIMIT_SECONDS"))
 
 
