@@ -76,6 +76,25 @@ struct DoctorTests {
         }
     }
 
+    @Test func `a backup is judged by its newest report`() {
+        var facts = Self.healthy
+        facts.members[0].now.values?["backup_lag_seconds"] = "500"
+        facts.members[0].now.values?["backup_damaged_files"] = "1"
+        #expect(Self.findings(facts).map(\.urgency) == [.soon, .soon])
+        facts.members[2].now.values?["backup_lag_seconds"] = "2"
+        #expect(Self.findings(facts).map(\.urgency) == [.info])
+    }
+
+    @Test func `a priority is suggested only if the leader is far from a quorum`() {
+        var facts = Self.healthy
+        for (index, time) in [40, 0, 2].enumerated() {
+            facts.members[index].now.values?["leader_round_trip_ms"] = "\(time)"
+        }
+        #expect(Self.findings(facts) == [])
+        facts.members[2].now.values?["leader_round_trip_ms"] = "41"
+        #expect(Self.findings(facts).first?.advice.contains("leaderPriority=1:1,3:1") == true)
+    }
+
     @Test func `check names are unique`() {
         #expect(Set(DoctorCheck.all.map(\.name)).count == DoctorCheck.all.count)
     }

@@ -15,7 +15,7 @@ struct BackupLogTests {
     private func emptyBackup() throws -> StoredHistory {
         let backup = try StoredHistory([])
         var files = backup.files
-        try BackupLog.begin(at: backup.cursor(after: 0), remark: "remark", in: &files)
+        try BackupLog.begin(at: backup.cursor(after: 0), takenAt: nil, remark: "remark", in: &files)
         return backup
     }
 

@@ -43,14 +43,14 @@ struct RandomHistory: ~Copyable {
         return tree
     }
 
-    mutating func extend(by count: Int) {
+    mutating func extend(by count: Int, at time: Int64? = nil) {
         for _ in 0..<count {
             let session = SessionID(Int64(1 + random.below(3)))
             let (type, txn) = nextTxn(session)
             let zxid = nextZxid()
             let header = TxnHeader(
                 session: session, cxid: Int32(entries.count), zxid: zxid,
-                time: 1_700_000_000_000 + Int64(entries.count), type: type)
+                time: time ?? 1_700_000_000_000 + Int64(entries.count), type: type)
             tree.apply(header, txn)
             let digest = type == .error ? nil : TxnDigest(treeDigest: tree.digest)
             entries.append(LogEntry(header: header, txn: txn, digest: digest))

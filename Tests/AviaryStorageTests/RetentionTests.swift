@@ -54,11 +54,45 @@ struct RetentionTests {
         #expect(try purge(retention, free: 0).oldest == 50)
     }
 
-    @Test func `a full disk drops the retained history once`() throws {
+    @Test func `a backup gives up one snapshot at a time, and never the last two`() throws {
         let member = try StoredHistory(entries, every: 10)
         var store = member.store
-        let results = [try store.dropRetained(keeping: 2), try store.dropRetained(keeping: 2)]
-        #expect(results == [true, false])
-        #expect(try SnapshotFile.all(in: member.files).map(\.zxid.rawValue) == [50, 60])
+        var oldest: [Int64?] = []
+        while try store.dropOldest(keeping: 2) {
+            oldest.append(try SnapshotFile.all(in: member.files).first?.zxid.rawValue)
+        }
+        #expect(oldest == [10, 20, 30, 40, 50])
+        let expendable = try store.expendableBytes(keeping: 2)
+        #expect(expendable == 0)
+    }
+
+    @Test(
+        arguments: [(0, []), (5, []), (35, [20, 30]), (1000, [0, 10, 20, 30])] as [(Int64, [Int64])]
+    )
+    func `replaced files stay for as long as the retention asks`(milliseconds: Int64, kept: [Int64])
+        throws
+    {
+        let member = try StoredHistory(Array(entries[..<35]), every: 10)
+        var store = member.store
+        var log = TransactionLog(
+            files: member.files, preallocateBytes: 0, sizeLimitBytes: 0, lastZxid: Zxid(35))
+        try log.replace(with: RandomHistory.tree(after: entries[..<50]).snapshot, in: &store)
+        log.append(entries[50...])
+        try log.flush()
+        let disk = (free: 1 << 30, size: 1 << 30)
+        let conditions = Retention.Conditions(
+            wallMilliseconds: entries[59].header.time, snapshotDisk: disk, logDisk: disk,
+            isOneDisk: true)
+        for _ in 0..<3 {
+            try store.purge(
+                keeping: 3, retaining: (Retention(milliseconds: milliseconds), conditions))
+        }
+        let replaced = ReadOnlyFiles(member.files, replacement: 1)
+        let snapshots = try SnapshotFile.all(in: replaced).map(\.zxid.rawValue)
+        let found = try RestorableTimes.locate(
+            entries[24].header.time, snapshots: replaced, logs: replaced
+        ).zxids
+        #expect(snapshots == kept)
+        #expect(found == (kept.isEmpty ? [] : [Zxid(25)]))
     }
 }

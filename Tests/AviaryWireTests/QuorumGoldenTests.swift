@@ -39,6 +39,7 @@ struct QuorumGoldenTests {
         }
         let aviaryOnly: [QuorumPacket.Kind] = [
             .catchingUp, .digestMismatch, .echo, .audited, .treeLimit, .extensions, .reclaim,
+            .clock, .succession,
         ]
         #expect(kinds == Set(QuorumPacket.Kind.allCases).subtracting(aviaryOnly))
     }
@@ -105,7 +106,7 @@ struct QuorumGoldenTests {
                 #expect(timeout == (message.fields["timeout"] as? Int).map(Int32.init))
             case .ack: break
             case .unknown, .catchingUp, .digestMismatch, .echo, .audited, .treeLimit, .extensions,
-                .reclaim:
+                .reclaim, .candidacy:
                 Issue.record("a learner's packet is not known")
             }
         }

@@ -10,7 +10,7 @@ GROUPS = {
     "ensembles": """campaign_interrupts disk distances ensemble ensemble_faults ensemble_mixed ensemble_modes failover
         guarantees health healing histories interop large_and_slow large_site lost_data membership mixed_bulk_load
         mixed_checker observers reconfig releases repair roundtrip short_campaigns slow_disks smoke
-        torture_checkers torture_clients""",
+        torture_checkers torture_clients drain""",
     "tls": """certificate_commands certificate_files chains exposure herds init init_clients lifecycle member_security
         tls_clients tls_records""",
     "kerberos": "kerberos kerberos_members login_files",
@@ -42,7 +42,7 @@ NOT_IN_CI = """administrators.Rebinding administrators.Sites.test_image administ
     top.Large top.Secured changes.Faults.test_a_reader_continues_* continuous_backup.Faults.test_fifty_*
     continuous_backup.Faults.test_the_loss_* herds differential.BesideApache.test_a_leader_kill_*
     midonet_routes.Outage midonet_routes.Uplinks midonet_routes.VPN opennetvm_frames.Counts opennetvm_frames.Download
-    opennetvm_frames.Overload"""
+    opennetvm_frames.Overload drain.Priority"""
 
 MARKERS = {
     **dict.fromkeys(GROUPS, "a group of live tests"),

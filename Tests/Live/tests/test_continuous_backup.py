@@ -1,6 +1,8 @@
 """`aviary backup --follow` keeps a backup that can be restored, whatever happens to the members or to itself."""
 
 import datetime
+import itertools
+import json
 import random
 import re
 import shutil
@@ -9,7 +11,7 @@ import threading
 import time
 
 import harness
-from harness import bulk, feed, operations, rawclient, wait_until
+from harness import bulk, feed, operations, rawclient, roundtrip, wait_until
 from harness.feed import QUICK_PURGES, SUPER, FeedCase
 from harness.marks import needs_apache, only_aviary
 from harness.steady_writer import SteadyWriter
@@ -183,6 +185,131 @@ class Gaps(BackupCase):
         log.write_bytes(log.read_bytes().replace(b"/old", b"/odd"))
         self.start_again(server, "damaged", "damaged")
         self.assertEqual({"/old"}, self.names(self.restored()))
+
+
+class Ranges(BackupCase):
+    def ranges(self, source=None, code=0):
+        verdict = self.value("data", "verify", source or self.backup, code=code)
+        return [(each["from"], each["to"]) for each in verdict["restorable"]]
+
+    def covered_moment(self):
+        """Returns the present time, once the backup can restore it."""
+        moment = now()
+        wait_until(lambda: '"exact":true' in self.run_tool(
+            "restore", self.backup, "new", "--dry-run", "--json", "--to-time", moment).stdout, 60)
+        return moment
+
+    def test_a_quiet_period_before_the_first_write_is_restored_from_a_follower(self):
+        members = self.ensemble()
+        client = members[1].client(timeout_milliseconds=120_000)
+        client.create("/precious")
+        self.follow(members.followers()[0]).wait_for(event="ready")
+        moment = self.covered_moment()
+        feed.wait_until_synced(self.backup, client.call(*operations.delete("/precious")).zxid)
+        self.assertEqual({"/precious"}, self.names(self.restored("--to-time", moment, "--forget-members")))
+        self.assertIn("restorable from", self.run_tool("doctor", members.hosts, "--seconds", "0").stdout)
+
+    def test_earlier_histories_are_searched_and_a_copy_has_the_same_ranges(self):
+        moments = {}
+        for path, event in (("/first", "ready"), ("/second", "setAside")):
+            between, server = now(), self.standalone()
+            for _ in range(3 if event == "ready" else 1):
+                server.client().create(path)
+            backup = self.follow(server)
+            backup.wait_for(event=event)
+            moments[path] = self.covered_moment()
+            backup.kill()
+        later = now()
+        self.ends(0, "backup", "--all", self.backup, "copy")
+        self.assertEqual(2, len(self.ranges()))
+        self.assertEqual(self.ranges(), self.ranges("copy"))
+        for path, moment in moments.items():
+            self.assertEqual({path}, self.names(self.restored("--to-time", moment, source="copy")))
+        self.ends(1, "restore", "copy", "new", "--to-time", between)
+        self.assertFalse(self.value("restore", "copy", "new", "--dry-run", "--to-time", later)["exact"])
+
+        shutil.copytree(self.backup / "version-2", self.backup / "diverged-20260101T000000Z/version-2")
+        run = self.run_tool("restore", self.backup, "new", "--to-time", moments["/second"])
+        self.assertEqual(1, run.returncode)
+        self.assertRegex(run.stderr, "backup/version-2 .* and .*diverged-20260101T000000Z")
+        self.ends(0, "restore", self.backup / "version-2", "new", "--to-time", moments["/second"])
+
+    def test_old_damage_is_reported_and_spares_later_times(self):
+        server = self.standalone()
+        backup = self.follow(server)
+        backup.wait_for(event="ready")
+        self.write(server, "/old")
+        lost = now()
+        bulk.complete(server.client(), [operations.set_data("/old", bytes(1_000_000))] * 80)
+        backup.wait_for(event="snapshot")
+        self.write(server, "/new")
+        moment = self.covered_moment()
+        backup.kill()
+        log = min(self.backup.glob("version-2/log.*"), key=lambda path: int(path.suffix[1:], 16))
+        log.write_bytes(log.read_bytes().replace(b"/old", b"/odd", 1))
+        self.assertRegex(self.ends(1, "data", "verify", self.backup), f"{log.name} .*costs the times from")
+        self.ends(1, "restore", self.backup, "new", "--to-time", lost)
+        self.ends(0, "backup", "--all", self.backup, "copy")
+        self.assertEqual({"/old", "/new"}, self.names(self.restored("--to-time", moment, source="copy")))
+        self.follow(server).wait_for(event="damagedFile")
+        wait_until(lambda: "\naviary_backup_damaged_files 1" in self.http.ask("/metrics")[2])
+
+    def test_a_server_refuses_a_running_backup_and_warns_in_a_stopped_one(self):
+        intruder = harness.Server((f"dataDir={self.backup}",))
+        self.addCleanup(intruder.stop)
+        backup = self.follow(self.standalone())
+        backup.wait_for(event="ready")
+        self.assertIn("still being written", self.run_tool("server", intruder.configuration).stderr)
+        backup.kill()
+        self.assertIn("was a continuous backup", intruder.start().log_text())
+
+    def test_a_connected_stream_keeps_the_log_that_it_needs(self):
+        server = self.standalone(QUICK_PURGES)
+        server.client().create("/app")
+        stream = self.request(path="/app")
+        while b'"current":true' not in stream.readline():
+            pass
+        bulk.complete(server.client(), [operations.set_data("/app", bytes(20_000))] * 1500)
+        changes = (line for line in map(json.loads, stream) if line["type"] in ("setData", "error"))
+        self.assertEqual(list(range(1, 1501)), [line.get("version") for line in itertools.islice(changes, 1500)])
+
+
+class Undoing(BackupCase):
+    def test_data_versions_are_restored_unless_they_do_not_fit_or_the_acl_forbids_it(self):
+        server = self.standalone("jute.maxbuffer=20000")
+        client = server.client(timeout_milliseconds=40_000)
+        versions = {"/app": 3, "/app/busy": 1000, "/app/sealed": 2}
+        for path, version in versions.items():
+            bulk.complete(client, [operations.create(path)] + [operations.set_data(path, b"last")] * version)
+        self.ends(0, "shell", "--server", server.hosts, "setAcl", "/app/sealed", "world:anyone:r")
+        command = ("data", "restore-subtree", server.configuration, "/app", "--server", server.hosts, "--as")
+        run = self.run_tool(*command, "/copy")
+        self.assertEqual(0, run.returncode, run.stderr)
+        self.assertRegex(run.stderr, "(?s)/copy/sealed .*ACL.*/copy/busy .*do not fit.*3 steps.*can repeat")
+        self.ends(0, *command, "/skipped", "--skip-counters")
+        for top, version in (("/copy", 3), ("/skipped", 0)):
+            nodes = [node for _, node in sorted(roundtrip.read(server, top).items())]
+            self.assertEqual([(b"last", version), (b"last", 0), (b"last", 0)],
+                             [(node["data"], node["stat"]["version"]) for node in nodes])
+
+    def test_a_member_that_was_away_can_still_undo_a_deletion(self):
+        for settings, is_replaced in (((), False), (("forceSnapshotSync=true",), True)):
+            members = self.ensemble("autopurge.retainTime=1h", QUICK_PURGES, *settings)
+            leader, follower = members.wait_for_leader(), members.followers()[0]
+            bulk.complete(follower.client(), [operations.create("/busy"), operations.create("/precious")])
+            moment = now()
+            follower.client().call(*operations.delete("/precious"))
+            wait_until(lambda member=follower: "delete" in self.run_tool("log", member.configuration).stdout)
+            follower.terminate()
+            writes = [operations.set_data("/busy", bytes(4000))] * 1000
+            bulk.complete(leader.client(), writes)
+            follower.spawn()
+            members.wait_until_serving()
+            bulk.complete(follower.client(), writes)
+            run = self.run_tool("data", "restore-subtree", follower.configuration, "/precious", "--to-time", moment,
+                                "--server", members.hosts)
+            self.assertEqual((0, is_replaced), (run.returncode, "replaced." in run.stderr), run.stderr)
+            members.kill_all()
 
 
 class Faults(BackupCase):

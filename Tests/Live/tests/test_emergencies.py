@@ -117,7 +117,7 @@ class SeparateLogDisk(ToolCase):
         self.assertEqual(before, self.shell("export /copy"))
 
     def test_the_preview_names_the_work_on_sequence_counters(self):
-        self.shell("create /orders", "create /orders/0000000500")
+        self.shell("create /orders", *["create /orders/n", "delete /orders/n"] * 500, "create -s /orders/")
         self.ends(0, "backup", self.zoo_cfg, "out")
         command = ("data", "restore-subtree", "out", "/orders", "--server", self.server.hosts, "--as")
         preview = self.run_tool(*command, "/copy", "--dry-run").stderr

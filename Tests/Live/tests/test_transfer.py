@@ -95,8 +95,9 @@ class Counts(TransferCase):
         self.assertEqual(1, self.add(self.path + '-copy'))
 
     def test_counters_beyond_the_limit_are_refused_before_the_first_write(self):
-        paths = ('/', '/a', '/a/log-0006000000', '/b', '/b/log-0005000000')
-        self.file.write_text(''.join(json.dumps({'path': path, 'data': ''}) + '\n' for path in paths))
+        counts = {'/': 2, '/a': 6000001, '/a/log-0006000000': 0, '/b': 5000001, '/b/log-0005000000': 0}
+        self.file.write_text(''.join(json.dumps({'path': path, 'data': '', 'createdChildren': count}) + '\n'
+                                     for path, count in counts.items()))
         for options in (['--dry-run'], []):
             refusal = self.shell('import', *options, self.path, self.file, code=1).stderr
             self.assertRegex(refusal, f'11000000 steps, 6000000 of them for {self.path}/a.*--skip-counters')
@@ -107,9 +108,10 @@ class Counts(TransferCase):
     def test_a_unix_time_in_a_name_is_not_a_sequence_number(self):
         self.client.create(self.path)
         self.client.create(self.path + '/backup-1700000000')
+        self.client.create(self.path + '/4b1e-9c0953593390')
         self.shell('export', self.path, self.file)
         self.shell('import', self.path + '-copy', self.file)
-        self.assertEqual(1, self.add(self.path + '-copy'))
+        self.assertEqual(2, self.add(self.path + '-copy'))
 
     def test_a_container_with_a_child_keeps_its_counter(self):
         lines = ({'path': '/', 'data': '', 'kind': 'container', 'createdChildren': 7}, {'path': '/keep', 'data': ''})
@@ -188,13 +190,11 @@ class Counts(TransferCase):
         self.client = self.server.client()
         self.assertEqual(20_000, self.add(self.path + '-copy'))
 
-    def test_numbers_that_are_too_far_away_are_refused(self):
+    def test_numbers_that_are_too_far_away_are_skipped_with_a_warning(self):
         line = {'path': '/', 'kind': 'persistent', 'data': None, 'acl': [['cdrwa', 'world', 'anyone']]}
         names = ('/', '/1797500000', '/x-12345678901', '/y-123456789')
         self.file.write_text(''.join(json.dumps(dict(line, path=name)) + '\n' for name in names))
-        run = self.shell('import', self.path, self.file, code=1)
-        self.assertIn('1797499998 steps', run.stderr)
-        self.shell('import', '--skip-counters', self.path, self.file)
+        self.assertRegex(self.shell('import', self.path, self.file).stderr, 'warning: .*1797500000.*skipped')
         self.assertEqual(3, self.add(self.path))
 
     def test_an_impossible_counter_is_refused(self):
