@@ -174,6 +174,12 @@ package struct Server: Sendable {
             accepted: Dictionary(accepted.map { (ByteString($0), ByteString($1)) }) { $1 })
     }
 
+    /// Sets a second password between members, or removes it. This server accepts it, and tries it
+    /// when a member refuses the first. It has no effect unless members log in with passwords.
+    package func setMemberFallback(password: String?) {
+        memberSASL?.setFallback(password: password)
+    }
+
     /// The output of `mntr` and `cons`: one line per value and per connection.
     package var report: String { words.report() }
 

@@ -88,7 +88,8 @@ auth:
     # Not used by the servers. The chart's secret has the password as client-password, for applications.
     clientUser: ""
     clientPassword: ""
-  # SASL DIGEST-MD5 between members.
+  # SASL DIGEST-MD5 between members. They also accept a login derived from the superuser's password, so that either
+  # password can change without an outage. Change one at a time.
   quorum:
     enabled: false
     learnerUser: ""

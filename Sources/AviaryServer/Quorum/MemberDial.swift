@@ -33,6 +33,9 @@ final class MemberDial {
     private let security: MemberSecurity
     private let greeting: ByteBuffer?
     private var limits: Limits?
+    private var keepAlive = false
+    /// The exchange for the second connection, once the member has refused the password.
+    private var fallback: CallingMember?
     private var failures: [String] = []
     /// The first connection to succeed.
     private var channel: (any Channel)?
@@ -57,6 +60,7 @@ final class MemberDial {
     func start(on loop: any EventLoop, within limits: Limits, keepAlive: Bool = false) {
         precondition(!endpoints.isEmpty, "there is an address to connect to")
         self.limits = limits
+        self.keepAlive = keepAlive
         for endpoint in endpoints {
             security.addresses.addresses(of: endpoint.host) { answer in
                 guard self.finished != nil else { return }
@@ -141,14 +145,14 @@ final class MemberDial {
 
     private func authenticate(_ channel: any Channel, _ endpoint: PeerAddress.Endpoint) {
         let exchange: (any MemberExchange)? =
-            security.kerberos?.call(server, at: endpoint.host) ?? security.sasl?.call()
+            security.kerberos?.call(server, at: endpoint.host) ?? fallback ?? security.sasl?.call()
         guard let exchange, let limits else {
             return end(.success(channel))
         }
         let handler = MemberExchangeHandler(exchange, within: limits.handshake) { result in
             switch result {
             case .success: self.end(.success(channel))
-            case .failure(let refusal): self.fail(refusal.reason)
+            case .failure(let refusal): self.refused(refusal, on: channel.eventLoop, limits)
             }
         }
         do {
@@ -156,6 +160,17 @@ final class MemberDial {
         } catch {
             fail(plainText(of: error))
         }
+    }
+
+    /// A member closes the connection after a wrong password, so the fallback needs a new one.
+    private func refused(_ refusal: MemberRefusal, on loop: any EventLoop, _ limits: Limits) {
+        guard refusal == CallingMember.wrongPassword, fallback == nil,
+            let exchange = security.sasl?.callWithFallback()
+        else { return fail(refusal.reason) }
+        fallback = exchange
+        channel = nil
+        failures = []
+        start(on: loop, within: limits, keepAlive: keepAlive)
     }
 
     private func fail(_ reason: String) {

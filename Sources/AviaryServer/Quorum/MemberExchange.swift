@@ -160,6 +160,10 @@ struct AcceptedMember: MemberExchange {
 ///
 /// Source: SaslQuorumAuthLearner, ZooKeeper 3.9.5.
 struct CallingMember: MemberExchange {
+    static let wrongPassword = MemberRefusal(
+        "it and this server do not know the same password; compare username and password in the "
+            + "JAAS section QuorumLearner here with the users in QuorumServer there")
+
     /// The mechanism has no initial response.
     let opening: AuthenticationPacket? = AuthenticationPacket(.inProgress)
     private var exchange: DigestMD5Client
@@ -177,10 +181,7 @@ struct CallingMember: MemberExchange {
         case (.inProgress, .answer(let token)):
             return MemberExchangeStep(answer: AuthenticationPacket(.inProgress, token))
         case (.succeeded, .done): return MemberExchangeStep(isOver: true)
-        default:
-            throw MemberRefusal(
-                "it and this server do not know the same password; compare username and password in the "
-                    + "JAAS section QuorumLearner here with the users in QuorumServer there")
+        default: throw Self.wrongPassword
         }
     }
 }

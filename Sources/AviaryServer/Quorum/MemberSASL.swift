@@ -14,6 +14,8 @@ final class MemberSASL: Sendable {
     }
 
     private let passwords: Mutex<Passwords>
+    /// See `Server.setMemberFallback`.
+    private let fallback = Mutex<SASLUsers.Login?>(nil)
     /// The hosts of servers that are about to be added. Kerberos logins from these hosts are
     /// accepted as if the servers were already members.
     private let expectedHosts = Mutex<[String]>([])
@@ -22,6 +24,7 @@ final class MemberSASL: Sendable {
     /// The Kerberos settings; nil unless a JAAS section uses Kerberos.
     let kerberos: MemberKerberos.Settings?
 
+    private static let fallbackUser = "aviary-fallback"
     /// Source: SecurityUtils.QUORUM_HOSTNAME_PATTERN and QuorumAuth, ZooKeeper 3.9.5.
     private static let realm = "zk-quorum-sasl-md5"
     private static let digestURI = "zookeeper-quorum/zk-quorum-sasl-md5"
@@ -58,12 +61,21 @@ final class MemberSASL: Sendable {
         passwords.withLock { $0 = Passwords(own: $0.own == nil ? nil : own, accepted: accepted) }
     }
 
+    func setFallback(password: String?) {
+        fallback.withLock { login in
+            login = password.map { SASLUsers.Login(user: Self.fallbackUser, password: $0) }
+        }
+    }
+
     func expect(hosts: [String]) { expectedHosts.withLock { $0 = hosts } }
 
     func expects(_ host: String) -> Bool { expectedHosts.withLock { $0.contains(host) } }
 
     func acceptance(isElection: Bool) -> AcceptedMember {
-        let passwords = passwords.withLock { $0.accepted }
+        var passwords = passwords.withLock { $0.accepted }
+        if !passwords.isEmpty, let login = fallback.withLock({ $0 }) {
+            passwords.merge([ByteString(login.user): ByteString(login.password)]) { own, _ in own }
+        }
         let exchange = DigestMD5(
             passwords: passwords, nonce: SASLPolicy.makeNonce(), realm: Self.realm,
             digestURI: Self.digestURI)
@@ -73,13 +85,16 @@ final class MemberSASL: Sendable {
 
     /// Begins the exchange for an outgoing connection. Returns nil if this server does not log in
     /// with a password.
-    func call() -> CallingMember? {
-        passwords.withLock { $0.own }.map {
-            CallingMember(
-                DigestMD5Client(
-                    user: $0.user, password: $0.password,
-                    clientNonce: String(decoding: SASLPolicy.makeNonce(), as: UTF8.self),
-                    digestURI: Self.digestURI, namesAuthorization: true))
-        }
+    func call() -> CallingMember? { passwords.withLock { $0.own }.map(Self.call) }
+
+    /// Begins the exchange with a member that has refused `call`. Returns nil without a fallback.
+    func callWithFallback() -> CallingMember? { fallback.withLock { $0 }.map(Self.call) }
+
+    private static func call(as login: SASLUsers.Login) -> CallingMember {
+        CallingMember(
+            DigestMD5Client(
+                user: login.user, password: login.password,
+                clientNonce: String(decoding: SASLPolicy.makeNonce(), as: UTF8.self),
+                digestURI: digestURI, namesAuthorization: true))
     }
 }

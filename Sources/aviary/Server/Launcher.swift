@@ -63,6 +63,10 @@ private final class RunningServer: PodServer {
 
     func expectMembers(at hosts: [String]) { server.withLock { $0 }?.expectMembers(at: hosts) }
 
+    func setMemberFallback(password: String?) {
+        server.withLock { $0 }?.setMemberFallback(password: password)
+    }
+
     func replaceMemberPasswords(user: String, accepted: [String: String]) -> Bool {
         guard let server = server.withLock({ $0 }) else { return false }
         server.replaceMemberPasswords(user: user, accepted: accepted)

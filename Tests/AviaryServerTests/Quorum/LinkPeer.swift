@@ -28,7 +28,8 @@ final class LinkPeer: Sendable {
 
     init(
         _ id: Int64, _ settings: PeerLinkSettings = .test, addresses: Int = 1,
-        tls: MemberTLS? = nil, log: [Proposal]? = nil, reaction: @escaping Reaction = { _ in [] }
+        tls: MemberTLS? = nil, sasl: MemberSASL? = nil, log: [Proposal]? = nil,
+        reaction: @escaping Reaction = { _ in [] }
     ) async throws {
         let id = ServerID(id)
         let logs = LogRecorder()
@@ -45,7 +46,8 @@ final class LinkPeer: Sendable {
             id: id, quorum: [.any], election: Array(repeating: .any, count: addresses))
         let started = loop.flatSubmit { [self, loop] in
             let links = PeerLinks(
-                own: id, members: [own], settings, tls: tls, on: loop, logger: logs.logger,
+                own: id, members: [own], settings, tls: tls, sasl: sasl, on: loop,
+                logger: logs.logger,
                 readLog: { _, _, answer in answer(.finished(batch)) },
                 deliver: { [weak self] batch in self?.take(batch, reaction) })
             self.links.value = links

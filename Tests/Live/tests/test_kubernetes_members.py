@@ -1,6 +1,7 @@
 """Changes of the Helm chart's voters and of their passwords, with and without hooks, under a client that writes."""
 
 import json
+import math
 import time
 
 import harness
@@ -78,14 +79,17 @@ class Passwords:
         return {"auth": self.values["auth"] | {"quorum": quorum},
                 "config": {f"quorum.auth.{key}": value for key, value in config.items()}}
 
-    def test_a_new_password_in_the_secret_needs_one_rollout(self):
-        def store(password):
-            self.secret("members", {"quorum-learner-password": password, "quorum-server-password": password})
+    def store(self, password: bytes) -> None:
+        self.secret("members", {"quorum-learner-password": password, "quorum-server-password": password})
 
-        store(b"old")
+    def install_with_secret(self) -> None:
+        self.store(b"old")
         self.install(**self.authenticate(
             {"enabled": True, "existingSecret": "members", "learnerUser": "member", "serverUsers": "member"}))
-        store(b"new")
+
+    def test_a_new_password_in_the_secret_needs_one_rollout(self):
+        self.install_with_secret()
+        self.store(b"new")
         self.succeed("kubectl", "rollout", "restart", f"statefulset/{self.name}")
         self.assert_converges(self.count)
         self.assertIn('"new"', self.pod(0).container.execute("cat", "/conf/zoo_jaas.conf").stdout)
@@ -101,6 +105,67 @@ class Passwords:
 
 
 class ThreePods(Voters, Passwords, variants.Plain):
+    def test_an_empty_pod_with_a_new_password_joins_a_terminating_leader(self) -> None:
+        """Guards against the outage of `Scripts/chart-faults --seed 157821`."""
+        self.install_with_secret()
+        leader = self.workload.leader()
+        lost = next(ordinal for ordinal in range(3) if self.pod(ordinal) is not leader)
+        self.crash(lost)
+        self.lose_volume(lost)
+        self.kubelet.call("DELETE", f"pods/{leader.name}")
+        wait(lambda: "not stopping yet" in leader.log.read_text(), "that the leader waits")
+        self.store(b"new")
+        self.resume(lost)
+        wait(lambda: not leader.thread.is_alive(), "that the ensemble can spare the leader")
+        self.assert_converges(3)
+
+    def test_two_pods_are_a_quorum_before_a_new_password_reaches_both(self) -> None:
+        self.kubelet.volume_delay = lambda: math.inf
+        self.install_with_secret()
+        self.store(b"new")
+        self.crash(0, 2)
+        self.resume(2)
+        self.workload.progress()
+        self.resume(0)
+        self.assert_converges(3)
+
+    def test_a_pod_that_shares_neither_password_is_rejected(self) -> None:
+        self.kubelet.volume_delay = lambda: math.inf
+        self.install_with_secret()
+        self.store(b"new")
+        self.secret("super", {"superuser-password": b"new"})
+        self.delete(2)
+        self.wait_for_log(2, "do not know the same password")
+        with self.assertRaises(harness.TooLong):
+            harness.wait_until(lambda: "Mode" in self.workload.status(self.pod(2)))
+        self.pod(0).next_refresh = self.pod(1).next_refresh = 0
+        self.assert_converges(3)
+
+    def test_changing_both_passwords_is_refused_in_one_upgrade_and_works_in_two(self) -> None:
+        def auth(member: str, superuser: str) -> dict[str, object]:
+            return {"superuser": {"password": superuser},
+                    "quorum": login("member", ["member"]) | {"learnerPassword": member, "serverPasswords": member}}
+
+        self.install(auth=auth("old", "old"))
+        both = auth("new", "new")
+        self.assertIn("in separate upgrades", self.try_upgrade(auth=both).stderr)
+        self.assertEqual(0, self.try_upgrade("--dry-run=server", auth=both, rollout={"force": True}).returncode)
+        for values in (auth("new", "old"), both):
+            self.upgrade("--wait", auth=values)
+            self.assert_converges(3)
+
+    def test_an_upgrade_that_conflicts_with_kubectl_set_keeps_the_voters_and_can_be_repeated(self) -> None:
+        self.install(resources={"limits": {"memory": "1Gi"}})
+        self.succeed("kubectl", "set", "resources", f"statefulset/{self.name}", "--limits=memory=2Gi")
+        self.assert_converges(3)
+        self.assertIn('with "kubectl-set"', self.try_upgrade(replicaCount=5).stderr)
+        self.pod(0).next_refresh = self.pod(1).next_refresh = self.pod(2).next_refresh = 0
+        wait(lambda: all(report(pod)["agent"]["podCount"] == 5 for pod in self.workload.servers()), "the new list")
+        self.assert_healthy(3)
+        self.upgrade("--wait", "--force-conflicts", replicaCount=5)
+        self.assert_converges(5)
+        self.assertEqual("1Gi", self.pod(0).spec["containers"][0]["resources"]["limits"]["memory"])
+
     def test_changing_the_member_user_is_refused_in_one_upgrade_and_works_in_three(self):
         self.install(**self.authenticate(login("first", ["first"])))
         self.assertIn("Another user between members", self.refusal(**self.authenticate(login("second", ["second"]))))

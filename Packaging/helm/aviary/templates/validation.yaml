@@ -94,3 +94,17 @@
     {{- end -}}
   {{- end -}}
 {{- end -}}
+{{- if and .Release.IsUpgrade (not (.Values.rollout).force) -}}
+  {{- /* Old and new pods need one of these passwords in common. */ -}}
+  {{- $secrets := include "aviary.secrets" . | fromYaml -}}
+  {{- $changes := 0 -}}
+  {{- range $suffix, $key := dict "superuser" "superuser-password" "quorum-auth" "quorum-learner-password" -}}
+    {{- with dig $suffix $key "" $secrets -}}
+      {{- $installed := lookup "v1" "Secret" $namespace (printf "%s-%s" $name $suffix) -}}
+      {{- if ne . (dig "data" $key . $installed) }}{{ $changes = add1 $changes }}{{ end -}}
+    {{- end -}}
+  {{- end -}}
+  {{- if and (eq $changes 2) (gt (int .Values.replicaCount) 1) -}}
+    {{- fail "restarted pods could not join the running ones; change auth.superuser.password and auth.quorum.learnerPassword in separate upgrades, each with --wait. To accept an outage, set rollout.force=true" -}}
+  {{- end -}}
+{{- end -}}

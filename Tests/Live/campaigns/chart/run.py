@@ -126,8 +126,7 @@ class Run(ChartCase):
         self.note("rollbacks", {key: values.get(key) for key in ("replicaCount", "maxClientCnxns", "image")})
 
     def restart(self, draw: random.Random) -> None:
-        # The manual asks for a healthy ensemble: a terminating pod never gets the new password.
-        if draw.random() < 0.5 and not self.kubelet.held and self.is_rolled_out():
+        if draw.random() < 0.5:
             self.store_password(str(draw.random()))
             self.note("new passwords")
         # kubectl refuses two restarts within a second.
