@@ -36,11 +36,11 @@ def wait(condition, what):
     return harness.wait_until(condition, WAIT_SECONDS, what)
 
 
-def children(client):
-    """The names below the root, after a sync."""
+def children(client, path="/"):
+    """The names below a node, after a sync."""
     if client.call(SYNC, rawclient.text("/")).error:
         raise AssertionError("the sync failed")
-    body = client.call(rawclient.GET_CHILDREN2, rawclient.watch_record("/")).body
+    body = client.call(rawclient.GET_CHILDREN2, rawclient.watch_record(path)).body
     return {body.text() for _ in range(body.unpack(">i"))} - {"zookeeper"}
 
 

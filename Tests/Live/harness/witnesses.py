@@ -20,12 +20,17 @@ from peers.recipes import PEER
 KINDS = ("curator", "kazoo", "c", "swift")
 
 
+def curator(name: str, credentials: pathlib.Path) -> list[str]:
+    """The command of a Java peer that uses TLS. It must run in the directory of its credentials."""
+    lines = (credentials / "client.properties").read_text().splitlines()
+    flags = [f"-D{line}" for line in lines if line and not line.startswith("#")]
+    return [*JAVA, *flags, *peers.java_class(name, CURATOR_JARS)]
+
+
 def command(kind: str, host: Host, path: str, credentials: pathlib.Path) -> list[str]:
     secure = f"{host.ip}:2281"
     if kind == "curator":
-        lines = (credentials / "client.properties").read_text().splitlines()
-        flags = [f"-D{line}" for line in lines if line and not line.startswith("#")]
-        return [*JAVA, *flags, *peers.java_class("CuratorWitness", CURATOR_JARS), secure, path]
+        return [*curator("CuratorWitness", credentials), secure, path]
     if kind == "swift":
         return [str(PEER), secure, "witness", path]
     return [sys.executable, str(peers.FOLDER / "witness.py"), kind, secure if kind == "kazoo" else host.hosts, path]
