@@ -232,7 +232,7 @@ class InstalledCase(DeploymentCase):
         return wait(lambda: next((host for host in self.hosts if self.mode(host) == "leader"), None), "a leader")
 
     def restart_in_turn(self):
-        commands, _ = manual.blocks("operate.md", "Upgrade")
+        commands, _ = manual.blocks("upgrade.md", "Upgrade")
         leader = self.leader()
         for host in sorted(self.hosts, key=lambda host: host is leader):
             for command in commands:
@@ -241,7 +241,7 @@ class InstalledCase(DeploymentCase):
 
     def transfer(self):
         old = self.leader()
-        _, (command,) = manual.blocks("operate.md", "Upgrade")
+        _, (command,) = manual.blocks("upgrade.md", "Upgrade")
         self.workstation.run(command)
         self.assertIsNot(old, self.leader())
 
