@@ -278,7 +278,7 @@ class InstalledCase(DeploymentCase):
             client.close_session()
 
     def follow_the_runbook_for_a_disk(self, host, *disks):
-        ((stop, *commands),) = manual.blocks("backup.md", "Replace a disk or a machine")
+        ((stop, *commands),) = manual.blocks("operate.md", "Replace a disk or a machine")
         host.run(stop)
         host.run(f"rm -r {' '.join(disks)}")
         for command in commands:

@@ -258,7 +258,7 @@ class Lifecycle(LifecycleCase):
                 host.kill()
         wait(lambda: not self.mode(survivor), "the loss of quorum")
         self.set_members([survivor])
-        (commands,) = manual.blocks("backup.md", "A majority is lost for good")
+        (commands,) = manual.blocks("operate.md", "A majority is lost for good")
         printed = ""
         for command in commands:
             confirmation = re.search(r"--lost \S+", printed)

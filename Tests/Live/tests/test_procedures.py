@@ -92,7 +92,7 @@ class Procedures(InstalledCase):
         # The server has not been stopped.
         shutil.copytree(self.workstation.path("/backup/today"), member.path("/backup/today"))
         (stop,), (set_aside, _), (restore,), *_ = manual.blocks(*RESTORE)
-        ((*_, recover, start),) = manual.blocks("backup.md", "A majority is lost for good")
+        ((*_, recover, start),) = manual.blocks("operate.md", "A majority is lost for good")
         for command in (restore, set_aside, recover):
             self.refused(member, command)
         # It has, but the others run, and its data is still there.
@@ -117,7 +117,7 @@ class Procedures(InstalledCase):
         # The runbook for a disk, with either disk and with none.
         for disk in (DATA, LOG):
             self.follow_the_runbook_for_a_disk(member, disk)
-        for command in manual.blocks("backup.md", "Replace a disk or a machine")[0]:
+        for command in manual.blocks("operate.md", "Replace a disk or a machine")[0]:
             member.run(command)
         self.assert_unharmed()
 
