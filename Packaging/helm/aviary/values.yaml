@@ -285,6 +285,8 @@ metrics:
   prometheusRule:
     enabled: false
     additionalLabels: {}
+    # Put before each alert's runbook_url: the address under which your browser finds docs/, ending in a slash.
+    runbookPrefix: ""
   # files/grafana.json, in a ConfigMap for Grafana's sidecar.
   dashboard:
     enabled: false

@@ -182,6 +182,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: zookeeper, instance: zk1}
             exp_annotations:
+              runbook_url: docs/operate.md#a-slow-disk
               finding: slow-disk
               summary: 'fsync takes 25 ms on average on zk1: every write waits for that.'
               description: Give the log a disk of its own (dataLogDir), not shared and not over a network.
@@ -248,6 +249,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: zookeeper}
             exp_annotations:
+              runbook_url: docs/operate.md#a-backup-is-late
               summary: The continuous backup of zookeeper is 5m 0s behind.
               description: >-
                 See the log of `aviary backup --follow`, and check its disk and its login. If you have retired the backup,

@@ -5,6 +5,12 @@ import re
 import harness
 
 
+def anchors(page):
+    """The names that Git hosts give to a page's headings."""
+    headings = re.findall(r"^#+ (.*)$", page.read_text(), re.MULTILINE)
+    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
 def section(page, heading):
     text = (harness.ROOT / "docs" / page).read_text()
     found = re.search(rf"(?ms)^#+ {re.escape(heading)}\n(.*?)(?=^##+ |\Z)", text)

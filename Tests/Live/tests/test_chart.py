@@ -227,6 +227,15 @@ class Rendering(unittest.TestCase):
         text = self.manifest("continuous-backup", backup=FOLLOW, metrics=ON | {"serviceMonitor": ON})
         self.check_rule(text, "continuous-backup-alert-test.yml")
 
+    def test_the_runbook_prefix_reaches_every_alert(self):
+        for prefix in (None, "", "file:///usr/share/doc/aviary/"):
+            done = self.render({"backup": ON | FOLLOW | {"existingClaim": "b"}, "tls": {"client": ADMIN}, "metrics": {
+                **ON, "serviceMonitor": ON, "prometheusRule": ON | {"runbookPrefix": prefix}}})
+            self.assertEqual(0, done.returncode, done.stderr)
+            self.assertEqual(done.stdout.count("- alert:"), done.stdout.count(f"runbook_url: {prefix or ''}docs/"))
+        refused = self.render({"metrics": {"prometheusRule": {"runbookPrefix": "file:///without/a/slash"}}})
+        self.assertIn("runbookPrefix", refused.stderr)
+
     def check_rule(self, text, cases):
         with tempfile.TemporaryDirectory() as folder:
             pathlib.Path(folder, "rules.yml").write_text(textwrap.dedent(text.rpartition("\nspec:\n")[2]))

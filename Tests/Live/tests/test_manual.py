@@ -1,6 +1,10 @@
 """The manual's examples, and the promises of earlier releases."""
 
+import re
+import unittest
+
 import harness
+from harness import manual
 
 TIME_LIMIT_SECONDS = 1200
 
@@ -8,6 +12,27 @@ TIME_LIMIT_SECONDS = 1200
 class Pages(harness.ProgramCase):
     def test_the_commands_work_and_the_links_exist(self):
         self.assert_passes("Scripts/test-docs")
+
+
+class Runbooks(unittest.TestCase):
+    def test_every_alert_links_to_the_runbook_of_its_row(self):
+        rows = re.findall(r"(?m)^\|.*\|(.*)\| \[.*\]\((.*)#(.*)\) \|$", manual.section("operate.md", "Emergencies"))
+        listed = {alert: [(page or "operate.md", anchor)]
+                  for alerts, page, anchor in rows for alert in re.findall(r"\w+", alerts)}
+        linked = {rule.split()[0]: re.findall(r"(?m)^ +runbook_url: (?:{{.*}})?docs/(.+)#(.+)$", rule)
+                  for file in (harness.ROOT / "Packaging/helm").rglob("*.y*ml")
+                  for rule in file.read_text().split("- alert:")[1:]}
+        self.assertGreater(len(linked), 20)
+        self.assertEqual(listed, linked)
+        for alert, ((page, anchor),) in linked.items():
+            self.assertIn(anchor, manual.anchors(harness.ROOT / "docs" / page), alert)
+
+    def test_the_sections_that_messages_cite_exist(self):
+        cited = {found for file in (harness.ROOT / "Sources").rglob("*.swift")
+                 for found in re.findall(r'"([A-Z][\w\' ]+)\\?" in (?:docs/)?([a-z-]+\.md)', file.read_text())}
+        self.assertTrue(cited)
+        for heading, page in cited:
+            self.assertTrue(manual.section(page, heading))
 
 
 class Interfaces(harness.ProgramCase):

@@ -11,6 +11,9 @@
 # `finding` is the name under which `aviary doctor` reports the same problem, often with more details:
 #
 #   aviary doctor zk1:2181 --only slow-disk
+#
+# `runbook_url` is a path in the repository, and below /usr/share/doc/aviary. "Alerts" in docs/monitor.md says how to
+# turn it into a link.
 
 groups:
   - name: zookeeper
@@ -23,6 +26,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operate.md#a-member-is-down
           finding: gone
           summary: "No member of {{ $labels.job }} can be reached."
           description: >-
@@ -33,6 +37,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operate.md#a-member-is-down
           finding: gone
           summary: "{{ $labels.instance }} cannot be reached."
           description: >-
@@ -45,6 +50,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operate.md#no-leader
           finding: no-leader
           summary: "{{ $labels.instance }} runs, but has no quorum, and is not serving clients."
           description: >-
@@ -57,6 +63,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operate.md#two-leaders
           finding: two-trees
           summary: "{{ $value }} members of {{ $labels.job }} lead: clients see different trees."
           description: >-
@@ -69,6 +76,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operate.md#a-member-is-down
           finding: no-spare
           summary: "Only {{ $value }} voting followers are in sync with {{ $labels.instance }}: the next failure loses quorum."
           description: >-
@@ -80,6 +88,7 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/kubernetes.md#scale
           summary: "{{ $labels.job }} has {{ $value }} voters, but another number of pods: it may survive no failure."
           description: >-
             Scale with the value replicaCount, not with kubectl scale, and start the pods that are pending. The log of
@@ -91,6 +100,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operate.md#frequent-elections
           finding: elections
           summary: "{{ $labels.instance }} has entered {{ $value | printf \"%.0f\" }} leader elections within an hour."
           description: >-
@@ -102,6 +112,7 @@ groups:
         expr: changes(process_start_time_seconds{job=~"zookeeper.*"}[1h]) > 3
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/crashes.md#after-a-crash
           summary: "{{ $labels.instance }} has restarted {{ $value }} times within an hour."
           description: >-
             See its log, and the kernel's log for the OOM killer.
@@ -112,6 +123,7 @@ groups:
         for: 15m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operate.md#a-tree-that-differs
           finding: trees-differ
           summary: "{{ $labels.instance }} finds that its tree differs from its leader's."
           description: >-
@@ -121,6 +133,7 @@ groups:
         expr: aviary_possible_data_loss == 1
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operate.md#a-report-of-possible-data-loss
           finding: lost-writes
           summary: "{{ $labels.instance }} has won an election that may have lost acknowledged writes."
           description: >-
@@ -133,6 +146,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operate.md#a-slow-disk
           finding: slow-disk
           summary: "fsync takes {{ $value | humanize }} ms on average on {{ $labels.instance }}: every write waits for that."
           description: >-
@@ -143,6 +157,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operate.md#a-full-disk
           finding: stalled-writes
           summary: "{{ $labels.instance }} cannot write its log: writes wait, and a member soon leaves the quorum."
           description: >-
@@ -154,6 +169,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operate.md#a-slow-disk
           finding: stalled-writes
           summary: "{{ $labels.instance }} cannot write to its dataDir, and will drop out at the next election."
           description: >-
@@ -164,6 +180,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operate.md#memory-is-short
           finding: memory
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit."
           description: >-
@@ -174,6 +191,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operate.md#a-full-tree
           finding: tree-full
           summary: "The tree of {{ $labels.job }} takes {{ $value | humanizePercentage }} of the memory that it may use."
           description: >-
@@ -184,6 +202,7 @@ groups:
         expr: increase(aviary_memory_refused_writes_total[5m]) > 0
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operate.md#a-full-tree
           finding: tree-full
           summary: "{{ $labels.instance }} refuses writes because the tree is full."
           description: >-
@@ -194,6 +213,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operate.md#a-full-disk
           finding: disk-space
           summary: "{{ $value | humanizePercentage }} of the disk with {{ $labels.dir }} is left on {{ $labels.instance }}."
           description: >-
@@ -209,6 +229,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operate.md#a-backup-is-late
           summary: "The continuous backup of {{ $labels.job }} is {{ $value | humanizeDuration }} behind."
           description: >-
             See the log of `aviary backup --follow`, and check its disk and its login. If you have retired the backup,
@@ -221,6 +242,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/top.md#who-causes-the-load
           finding: overload
           summary: "{{ $labels.instance }} cannot keep up: {{ $value }} requests wait."
           description: >-
@@ -231,6 +253,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operate.md#clients-are-refused
           finding: connection-limit
           summary: "{{ $labels.instance }} refuses connections: a client has as many as it may have."
           description: >-
@@ -241,6 +264,7 @@ groups:
         expr: max_client_response_size > 0.8 * 1048575 unless on (job, instance) aviary_standard_response_max_bytes <= 0.8 * 1048575
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operate.md#large-replies
           finding: large-answers
           summary: "The largest answer of {{ $labels.instance }} had {{ $value }} bytes. Java clients refuse more than 1048575."
           description: >-
@@ -252,6 +276,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operate.md#clients-are-refused
           finding: descriptors
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors."
           description: >-
@@ -261,6 +286,7 @@ groups:
         expr: aviary_tls_certificate_days_left < 30
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/security.md#renew
           finding: certificates
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value }} days."
           description: >-
@@ -271,6 +297,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/security.md#renew
           summary: "{{ $labels.instance }} has refused its changed certificates, and uses the old ones."
           description: >-
             The server's log says why. Fix the files before a restart, which would load them.
@@ -279,6 +306,7 @@ groups:
         expr: increase(aviary_audit_lines_dropped[10m]) > 0
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operate.md#audit-lines-are-dropped
           summary: "{{ $labels.instance }} drops audit lines."
           description: >-
             Check the directory and the disk of audit.file.

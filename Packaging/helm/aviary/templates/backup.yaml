@@ -68,6 +68,7 @@ spec:
           for: {{ add $timeout 300 }}s
           labels: {severity: warning, namespace: {{ include "aviary.namespace" . | quote }}, cronjob: {{ quote $name }}}
           annotations:
+            runbook_url: {{ .Values.metrics.prometheusRule.runbookPrefix }}docs/operate.md#a-backup-is-late
             summary: The last backup of {{ include "aviary.fullname" . }} has failed, is stuck, or has not started.
             description: >-
               See `kubectl describe cronjob {{ $name }}`, and the log of its last job. This alert also fires if the

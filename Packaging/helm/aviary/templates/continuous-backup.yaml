@@ -97,6 +97,7 @@ spec:
           for: 15m
           labels: {severity: warning, namespace: {{ include "aviary.namespace" . | quote }}, job: {{ quote $job }}}
           annotations:
+            runbook_url: {{ .Values.metrics.prometheusRule.runbookPrefix }}docs/operate.md#a-backup-is-late
             summary: No continuous backup has followed {{ include "aviary.fullname" . }} since its servers started.
             description: >-
               See `kubectl describe deployment {{ $name }}`, and the log of its pod.

@@ -35,7 +35,8 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata: {{- include "aviary.metadata" (dict "root" . "component" "metrics" "labels" $metrics.prometheusRule.additionalLabels) | nindent 2 }}
-spec: {{- .Files.Get "files/alerts.yml" | required "files/alerts.yml is missing" | nindent 2 }}
+{{- $link := print "runbook_url: " ($metrics.prometheusRule.runbookPrefix | default "") }}
+spec: {{- .Files.Get "files/alerts.yml" | required "files/alerts.yml is missing" | replace "runbook_url: " $link | nindent 2 }}
 {{- end }}
 {{- if $metrics.dashboard.enabled }}
 ---
