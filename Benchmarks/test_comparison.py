@@ -97,6 +97,10 @@ class Page(unittest.TestCase):
         text = self.write()
         self.assertNotIn('Not measured', text)
         pictures = re.findall(r'!\[.*?\]\((.*?)\)', text)
+        appendix = self.files()['tables.md'].decode()
+        for unit in set(UNITS) - {'headline'}:
+            self.assertTrue(f'<!-- bench:{unit} ' in text or f'## {unit}\n' in appendix, unit)
+        pictures += [f'benchmarks/{name}' for name in re.findall(r'!\[.*?\]\((.*?)\)', appendix)]
         self.assertEqual(17, len(pictures))
         for picture in pictures:
             xml.dom.minidom.parse(os.path.join(self.out, picture))
@@ -116,7 +120,7 @@ class Page(unittest.TestCase):
     def test_a_unit_without_data_is_not_measured(self):
         text = self.write(['start'])
         parts = dict(re.findall(r'<!-- bench:(\S+) .*?-->\n(.*?)\n<!-- bench end -->', text, re.S))
-        self.assertEqual(set(UNITS) - {'start', 'headline', 'large-machine'},
+        self.assertEqual(set(parts) - {'start', 'summary', 'machine'},
                          {unit for unit, part in parts.items() if part == 'Not measured.'})
         self.assertEqual(len(overview.FIGURES), parts['summary'].count('| not measured |'))
 

@@ -1,7 +1,7 @@
 """Makes docs/benchmarks.md, its plots and its appendix from the JSON files alone.
 
 The page holds prose, and between two comments for each unit what is made here. A unit without a
-JSON file is shown as not measured.
+JSON file is shown as not measured. A unit without such comments goes to the appendix, if it was measured.
 """
 import os
 import re
@@ -76,6 +76,10 @@ def write(out, docs):
         content = part(document, plots, machine.warning) if document else NOT_MEASURED
         if unit == 'large-machine':
             text = large_machine.place(text, document and content)
+            continue
+        if f'<!-- bench:{unit} ' not in text:
+            if document:
+                appendix += [f'## {unit}', content.replace('](benchmarks/', '](')]
             continue
         if document and unit in IN_APPENDIX:
             appendix += [f'## {unit}', part(document, Plots(), machine.warning)]
