@@ -8,7 +8,7 @@ from .tables import servers, times
 
 OPENING = "## The threads of a large machine\n\n<!-- bench:large-machine made by Scripts/bench -->\n"
 CLOSING = "\n<!-- bench end -->\n\n"
-NEXT_HEADING = "## Pauses\n"
+NEXT_HEADING = "## Failover\n"
 
 
 def part(document: dict[str, Any], _plots: object) -> list[str]:
