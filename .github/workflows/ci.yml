@@ -53,3 +53,15 @@ jobs:
           name: test-logs-${{ strategy.job-index }}
           path: .build/test-logs
           include-hidden-files: true
+
+  site:
+    name: mkdocs build --strict
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - run: Scripts/site
+        env:
+          AVIARY_SOURCE_URL: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.sha }}
