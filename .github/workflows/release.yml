@@ -21,6 +21,14 @@ jobs:
       - run: Scripts/release "$GITHUB_REF_NAME"
         env:
           DEBEMAIL: ${{ vars.DEBEMAIL }}
+      - name: Test the program of the archive
+        run: |
+          mkdir "$RUNNER_TEMP/archive"
+          tar --extract --file dist/aviary-*-linux-*.tar.gz --strip-components 1 --directory "$RUNNER_TEMP/archive"
+          export AVIARY_BIN="$RUNNER_TEMP/archive/bin"
+          "$AVIARY_BIN/aviary" data verify Tests/Fixtures/storage/01b-history-standalone/data
+          "$AVIARY_BIN/aviary" simulate --seed 1 --count 200
+          env -C Tests/Live python3 -m unittest tests.test_smoke
       - uses: actions/upload-artifact@v7
         with:
           name: dist-${{ matrix.runner }}
@@ -51,6 +59,8 @@ jobs:
         shell: bash
         env:
           ARCHITECTURE: ${{ matrix.architecture }}
+      - name: Test the program of the image
+        run: docker run --rm "aviary:${GITHUB_REF_NAME#v}" aviary simulate --seed 1 --count 200
       - uses: actions/upload-artifact@v7
         with:
           name: image-${{ matrix.architecture }}
@@ -110,7 +120,10 @@ jobs:
         run: |
           (cd dist && sha256sum -- *) > SHA256SUMS
           changelog=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md
-          gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See the [changelog]($changelog)." dist/* SHA256SUMS
+          is_candidate=false
+          if [[ $GITHUB_REF_NAME =~ ^v[0-9.]+-[A-Za-z] ]]; then is_candidate=true; fi
+          gh release create "$GITHUB_REF_NAME" --verify-tag --prerelease="$is_candidate" \
+            --notes "See the [changelog]($changelog)." dist/* SHA256SUMS
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}

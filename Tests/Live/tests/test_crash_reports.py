@@ -149,6 +149,13 @@ class Release(PlantedFaults):
     def package(cls):
         dist = cls.directory / "dist"
         release = harness.ROOT / "Scripts/release"
-        output("env", "DPKG_DEB_COMPRESSOR_TYPE=none", release, "--program", PROGRAM, "--out", dist)
+        cls.final = output(PROGRAM, "--version").split()[1]
+        output("env", "DPKG_DEB_COMPRESSOR_TYPE=none", release, "--program", PROGRAM, "--out", dist,
+               f"v{cls.final}-rc1")
         output("tar", "--extract", "--file", next(dist.glob("*.tar.gz")), "--directory", cls.directory)
         return next(cls.directory.glob("*/bin/aviary")), next(dist.glob("*.debug"))
+
+    def test_the_package_of_a_candidate_precedes_that_of_its_release(self):
+        version = output("dpkg-deb", "--field", next(self.directory.glob("dist/*.deb")), "Version").strip()
+        self.assertEqual(f"{self.final}~rc1", version)
+        output("dpkg", "--compare-versions", version, "lt", self.final)
