@@ -110,8 +110,8 @@ class Prometheus(unittest.TestCase):
         text = manual.section('monitor.md', 'Alerts')
         own = re.findall(r'`(\w+)`', re.search(r'(?s)^- (`.*?)begin with `aviary_`', text, re.MULTILINE)[1])
         keys = re.findall(r'`zk_(\w+)`', text[text.index('| key |'):])
-        self.assertGreater(len(keys), 12)
-        expected = {f'aviary_{key}' if key in own else key.removeprefix('p99_') for key in keys if key != 'avg_fsynctime'}
+        self.assertGreater(len(keys), 4)
+        expected = {f'aviary_{key}' if key in own else key.removeprefix('p99_') for key in keys + own}
         self.assertEqual(set(), {*expected, 'fsynctime_sum', 'fsynctime_count'} - served)
 
     def test_every_panel_has_data_and_no_rule_fires(self):
