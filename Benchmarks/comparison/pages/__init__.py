@@ -87,6 +87,8 @@ def write(out, docs):
             images = [paragraph for paragraph in rest if paragraph.startswith('![')]
             content = '\n\n'.join([introduction, *images, f'[All figures]({APPENDIX}#{unit})'])
         text = replace(text, unit, content)
+    if anchors := ''.join(f'<a id="{unit}"></a>' for unit, document in documents.items() if not document):
+        appendix.insert(2, f'{anchors}For other sections, run the [further benchmarks](../benchmarks.md#further-benchmarks).')
     measured = [d for d in documents.values() if d]
     appendix += ['## runs', machine.runs(measured)]
     text = replace(text, 'machine', machine.part(measured))
