@@ -35,6 +35,7 @@ nav:
       - concepts/acls.md
       - guarantees.md
       - failover.md
+      - placement.md
       - threat-model.md
       - tutorial.md
   - Operating:

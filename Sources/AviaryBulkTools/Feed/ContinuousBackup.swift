@@ -25,6 +25,7 @@ final class ContinuousBackup: FeedConsumer {
     private var nextUpkeep = ContinuousClock.now
     private var scanner = HistoryScanner()
     private var space = BackupSpace()
+    private var hasRetriedWrite = false
     private var status = BackupStatus()
     /// The newest snapshot, when it was written, and the size of the log after it.
     private var snapshot = (bytes: 0, milliseconds: Int64(0), logBytes: 0)
@@ -176,11 +177,13 @@ final class ContinuousBackup: FeedConsumer {
         for directory in try folder.removeHistories(endedBefore: limit) {
             report("deleted", "deleted \(directory), which is older than --keep")
         }
-        if let disk = Files.space(at: folder.path),
-            Retention.shortage(disk, reserve: 4 * snapshot.bytes) > 0
-        {
-            _ = try makeRoom(for: snapshot.bytes)
-        }
+        hasRetriedWrite = false
+        if isDiskLow { _ = try makeRoom(for: snapshot.bytes) }
+    }
+
+    private var isDiskLow: Bool {
+        Files.space(at: folder.path).map { Retention.shortage($0, reserve: 4 * snapshot.bytes) > 0 }
+            ?? false
     }
 
     /// - Returns: false if no deletion can make room.
@@ -190,6 +193,8 @@ final class ContinuousBackup: FeedConsumer {
         download = nil
         try folder.removeIncoming()
         if await BackupSpace.waitForRoom(at: folder.path) || Task.isCancelled { return true }
+        // The space may have returned before the wait began. A quota does not show, so that is assumed only once.
+        if !isDiskLow, !exchange(&hasRetriedWrite, with: true) { return true }
         guard ending != .damaged, ending != .diverged, Files.exists(folder.current) else {
             return false
         }

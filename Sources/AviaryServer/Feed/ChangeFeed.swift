@@ -54,11 +54,10 @@ final class ChangeFeed: Sendable {
         positions.withLock { $0[ObjectIdentifier(stream)] = zxid }
     }
 
-    /// Nil if no backup has reported to this server.
-    var backupStatus: BackupStatus? {
+    var backupStatus: BackupStatus {
         var status = backup.withLock { $0 }
         status.end = backupMilliseconds
-        return status.end > 0 ? status : nil
+        return status
     }
 
     func note(_ status: BackupStatus) {

@@ -43,7 +43,7 @@ extension Metrics {
             gauge("tls_crl_bytes", configuration.revocationByteCount)
             gauge("tls_crl_missing_entries", configuration.missingRevocationCount)
         }
-        if let backup = driver.feed.backupStatus { add(backup, at: now) }
+        add(driver.feed.backupStatus, at: now)
         if let count = driver.droppedAuditLines { gauge("audit_lines_dropped", count) }
         let fullest = configuration.disks.min {
             Double($0.free) * Double($1.size) < Double($1.free) * Double($0.size)
@@ -72,8 +72,10 @@ extension Metrics {
     }
 
     private mutating func add(_ backup: BackupStatus, at now: Now) {
-        gauge("backup_end_timestamp_seconds", backup.end / 1000)
-        gauge("backup_lag_seconds", max(0, now.wallMilliseconds - backup.end) / 1000)
+        if backup.end > 0 {
+            gauge("backup_end_timestamp_seconds", backup.end / 1000)
+            gauge("backup_lag_seconds", max(0, now.wallMilliseconds - backup.end) / 1000)
+        }
         gauge("backup_start_timestamp_seconds", (backup.start &+ 999) / 1000)
         gauge("backup_gap_timestamp_seconds", backup.lastGap / 1000)
         gauge("backup_damaged_files", backup.damagedFiles)

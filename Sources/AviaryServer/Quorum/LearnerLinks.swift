@@ -151,6 +151,8 @@ final class LearnerLinks {
     }
 
     func disconnectAll() {
+        // A successor that lacks the last proposals would not get this server's vote.
+        flush()
         welcome = .parking
         for link in links.values { discard(link) }
         links = [:]

@@ -278,3 +278,26 @@ tests:
         exp_samples:
           - {labels: '{alertname="ZooKeeperLargeAnswers", instance="zk2"}', value: 1}
           - {labels: '{alertname="AviaryPossibleDataLoss", instance="zk2"}', value: 1}
+
+  - name: a backup has a gap, damage and too little history, and is whole again when it moves to another member
+    interval: 1m
+    input_series:
+      - {series: 'aviary_backup_timestamp_seconds{job="zookeeper", instance="zk1"}', values: '0+60x10 600x9'}
+      - {series: 'aviary_backup_timestamp_seconds{job="zookeeper", instance="zk2"}', values: '0x10 660+60x9'}
+      - {series: 'aviary_backup_gap_timestamp_seconds{job="zookeeper", instance="zk1"}', values: '0x3 200x1500'}
+      - {series: 'aviary_backup_damaged_files{job="zookeeper", instance="zk1"}', values: '0x3 2x16'}
+      - {series: 'aviary_backup_damaged_files{job="zookeeper", instance="zk2"}', values: '0x20'}
+      - {series: 'aviary_backup_shortened{job="zookeeper", instance="zk1"}', values: '0x3 1x16'}
+      - {series: 'aviary_backup_shortened{job="zookeeper", instance="zk2"}', values: '0x20'}
+    promql_expr_test:
+      - {expr: 'ALERTS', eval_time: 3m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="AviaryBackupGap"}', value: 1}
+          - {labels: '{alertname="AviaryBackupDamaged"}', value: 1}
+          - {labels: '{alertname="AviaryBackupShortened"}', value: 1}
+      - expr: count by (alertname) (ALERTS)
+        eval_time: 15m
+        exp_samples: [{labels: '{alertname="AviaryBackupGap"}', value: 1}]
+      - {expr: 'ALERTS', eval_time: 1450m, exp_samples: []}

@@ -235,6 +235,40 @@ groups:
             See the log of `aviary backup --follow`, and check its disk and its login. If you have retired the backup,
             silence this alert: it ends a week after all members have restarted.
 
+      - alert: AviaryBackupGap
+        expr: time() - max by (job) (aviary_backup_gap_timestamp_seconds > 0) < 86400
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/continuous-backup.md#gaps
+          finding: backup
+          summary: "The continuous backup of {{ $labels.job }} has had to begin a new history."
+          description: >-
+            Its log has the reason, and `aviary data verify` lists the times that it can restore. The alert ends after a day.
+
+      - alert: AviaryBackupDamaged
+        # Only the member that the backup followed last has its current state.
+        expr: max by (job) (aviary_backup_damaged_files and aviary_backup_timestamp_seconds == on (job) group_left max by (job) (aviary_backup_timestamp_seconds)) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/continuous-backup.md#damaged-files
+          finding: backup
+          summary: "The continuous backup of {{ $labels.job }} has corrupt or missing files."
+          description: >-
+            Check its disk. `aviary data verify` names the files, and the times that are lost.
+
+      - alert: AviaryBackupShortened
+        expr: max by (job) (aviary_backup_shortened and aviary_backup_timestamp_seconds == on (job) group_left max by (job) (aviary_backup_timestamp_seconds)) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/continuous-backup.md#how-much-is-kept
+          finding: backup
+          summary: "The continuous backup of {{ $labels.job }} has less history than --keep asks."
+          description: >-
+            Enlarge its disk, or lower --keep.
+
       # Clients
 
       - alert: ZooKeeperOverload
