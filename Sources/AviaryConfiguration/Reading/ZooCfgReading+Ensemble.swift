@@ -277,6 +277,9 @@ extension ZooCfgReading {
                 "peerType",
                 "is \(peerType), but server.\(own.id) is listed as \(role), which takes precedence")
         }
+        for id in configuration.quorum.priorities.servers where !members.voters.contains(id) {
+            warn("leaderPriority", "names server \(id), which is not a voter")
+        }
         guard members.groups.isEmpty else { return }
         let voters = members.voters.count
         let line = lines["dynamicConfigFile"] ?? memberEntries.first?.line ?? 1

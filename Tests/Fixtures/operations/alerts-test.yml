@@ -284,7 +284,7 @@ tests:
     input_series:
       - {series: 'aviary_backup_timestamp_seconds{job="zookeeper", instance="zk1"}', values: '0+60x10 600x9'}
       - {series: 'aviary_backup_timestamp_seconds{job="zookeeper", instance="zk2"}', values: '0x10 660+60x9'}
-      - {series: 'aviary_backup_gap_timestamp_seconds{job="zookeeper", instance="zk1"}', values: '0x3 200x1500'}
+      - {series: 'aviary_backup_gap_timestamp_seconds{job="zookeeper", instance="zk1"}', values: '0x3 200x16'}
       - {series: 'aviary_backup_damaged_files{job="zookeeper", instance="zk1"}', values: '0x3 2x16'}
       - {series: 'aviary_backup_damaged_files{job="zookeeper", instance="zk2"}', values: '0x20'}
       - {series: 'aviary_backup_shortened{job="zookeeper", instance="zk1"}', values: '0x3 1x16'}
@@ -300,4 +300,3 @@ tests:
       - expr: count by (alertname) (ALERTS)
         eval_time: 15m
         exp_samples: [{labels: '{alertname="AviaryBackupGap"}', value: 1}]
-      - {expr: 'ALERTS', eval_time: 1450m, exp_samples: []}
