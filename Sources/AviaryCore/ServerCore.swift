@@ -45,8 +45,7 @@ package struct ServerCore: ~Copyable, Sendable {
     var reaper: ContainerReaper
     var audits: AuditTracker
     var drainStage: DrainStage?
-    var feedSync: FeedConfirmation.Request?
-    var feedConfirmation: FeedConfirmation?
+    var feedSync = FeedSync()
     /// An existential forces the compiler to pass a core by address. Otherwise each call of a
     /// non-mutating method copies all 3 KB of it to the stack.
     private let isHandedOnByAddress: any Sendable = true

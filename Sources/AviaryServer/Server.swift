@@ -192,7 +192,7 @@ package struct Server: Sendable {
         while !isUrgent(),
             !driver.enter({ core, effects, now in core.drain(at: now, into: &effects) })
         {
-            try? await Task.sleep(for: .milliseconds(ServerCore.drainIntervalMilliseconds))
+            try? await Task.sleep(for: .milliseconds(DrainStage.intervalMilliseconds))
         }
     }
 

@@ -3,25 +3,25 @@ import DequeModule
 import NIOCore
 import Zab
 
+package enum DrainStage: Sendable {
+    /// Until the last client has gone. The time is in monotonic milliseconds.
+    case closing(since: Int64)
+    /// A leader has announced its successors, and steps down next.
+    case resigning
+    case over
+
+    package static let intervalMilliseconds: Int64 = 5
+    /// How long a busy connection has to become idle by itself.
+    static let patienceMilliseconds: Int64 = 500
+    /// With the handover, a drain stays below 2 s.
+    static let limitMilliseconds: Int64 = 1900
+}
+
 /// Lets the clients of a stopping server go, with a reply to every request that it has taken.
 extension ServerCore {
-    enum DrainStage: Sendable {
-        /// Until the last client has gone. The time is in monotonic milliseconds.
-        case closing(since: Int64)
-        /// A leader has announced its successors, and steps down next.
-        case resigning
-        case over
-    }
-
-    package static var drainIntervalMilliseconds: Int64 { 5 }
-    /// How long a busy connection has to become idle by itself.
-    private static var drainPatienceMilliseconds: Int64 { 500 }
-    /// With the handover, a drain stays below 2 s.
-    private static var drainLimitMilliseconds: Int64 { 1900 }
-
     package var isDraining: Bool { drainStage != nil }
 
-    /// Call every `drainIntervalMilliseconds`.
+    /// Call every `DrainStage.intervalMilliseconds`.
     ///
     /// - Returns: whether the server can stop.
     package mutating func drain(at time: Now, into output: inout StepEffects) -> Bool {
@@ -33,10 +33,10 @@ extension ServerCore {
         }
         if case .closing(let since) = drainStage {
             let elapsed = now.monotonicMilliseconds - since
-            connections.takesRequests = elapsed < Self.drainPatienceMilliseconds
+            connections.takesRequests = elapsed < DrainStage.patienceMilliseconds
             let hasClients = connections.closeIdle(&context)
             let mayAnswer = role != .looking || !holder.isEmpty && peer.mayReachQuorum
-            if hasClients, mayAnswer, elapsed < Self.drainLimitMilliseconds { return false }
+            if hasClients, mayAnswer, elapsed < DrainStage.limitMilliseconds { return false }
             let unanswered = connections.all.count { !$0.isVisitor && $0.isOwedReplies }
             if unanswered > 0 {
                 context.effects.notices.append(.drainIncomplete(connections: unanswered))

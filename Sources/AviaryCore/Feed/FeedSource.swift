@@ -37,6 +37,6 @@ extension FeedSource {
         lineage = summary.lineage
         servingSince = core.roleSince
         isStandalone = !core.isMember
-        confirmation = core.feedConfirmation
+        confirmation = core.feedSync.confirmation
     }
 }

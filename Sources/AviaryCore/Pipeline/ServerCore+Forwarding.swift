@@ -99,7 +99,7 @@ extension ServerCore {
                 connections.openWindow(&context)
             case .observer(let link): drive(.answer(.sync, link))
             case .holder: holder.settle()
-            case .feed: completeFeedSync()
+            case .feed: feedSync.complete(at: tree.lastProcessedZxid)
             case nil: break
             }
         case .revalidated(let session, let isValid):
@@ -118,9 +118,7 @@ extension ServerCore {
             }
         case .extensions(let supporters): adoptSupporters(supporters)
         case .succession(let message): drive(.succession(.announced(message)))
-        // A later reading answers an observer's sync.
-        case .clock(let time):
-            if feedSync?.leaderMilliseconds == nil { feedSync?.leaderMilliseconds = time }
+        case .clock(let time): feedSync.note(leaderClock: time)
         default: break
         }
     }

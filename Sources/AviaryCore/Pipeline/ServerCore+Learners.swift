@@ -73,7 +73,7 @@ extension ServerCore {
             return
         }
         if code == .sync {
-            if request.session == .none, request.cxid == FeedConfirmation.cxid {
+            if request.session == .none, request.cxid == FeedSync.cxid {
                 drive(.answer(.clock(now.wallMilliseconds), link))
             }
             drive(.answerSync(link))

@@ -175,7 +175,7 @@ extension ServerCore {
         sessions.attach(
             holder.all(in: connections), isLeading: role == .leading, connections, at: now)
         forwarded = ForwardedRequests()
-        (feedSync, feedConfirmation) = (nil, nil)
+        feedSync = FeedSync()
         learnerWindows.removeAll()
         connections.tenants.forgetProposals(upTo: Zxid(.max))
         database.tree.countEphemerals(

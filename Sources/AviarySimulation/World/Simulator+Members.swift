@@ -117,7 +117,7 @@ extension Simulator {
         guard isOver else {
             return schedule(
                 .drain(server.member, life: server.life),
-                in: 1000 * ServerCore.drainIntervalMilliseconds)
+                in: 1000 * DrainStage.intervalMilliseconds)
         }
         statistics[.drains] += 1
         stop(server.member, losesPower: false)

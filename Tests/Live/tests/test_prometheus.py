@@ -16,7 +16,7 @@ DASHBOARD = harness.ROOT / 'docs' / 'grafana.json'
 RECORDED = harness.FIXTURES / 'operations'
 # What else there is in a query besides names of metrics.
 WORDS = {'and', 'avg', 'by', 'changes', 'count', 'dir', 'floor', 'increase', 'instance', 'job', 'max',
-         'max_over_time', 'min', 'on', 'or', 'rate', 'sum', 'timestamp', 'unless', 'up'}
+         'max_over_time', 'min', 'group_left', 'time', 'on', 'or', 'rate', 'sum', 'timestamp', 'unless', 'up'}
 # Alerts that a busy machine may deserve.
 SLOWNESS = 'ZooKeeperSlowDisk|ZooKeeperOverload'
 KEYS = harness.FIXTURES / 'security'
