@@ -36,7 +36,9 @@ struct BackupTests {
     @Test func `a backup of everything has every valid snapshot and every log`() throws {
         let directory = try StorageFixture("05-snapshot-bad-checksum").copy()
         let copy = try backUp(directory, all: true)
-        #expect(copy.names == directory.names.filter { $0 != "snapshot.100000052" })
+        #expect(
+            copy.names.filter { $0 != SelfContainedMark.name }
+                == directory.names.filter { $0 != "snapshot.100000052" })
     }
 
     @Test(
