@@ -3,9 +3,10 @@
 import os
 import posixpath
 import re
+from typing import Any
 
-from mkdocs.structure.files import File
-from mkdocs.utils import get_relative_url
+from mkdocs.structure.files import File  # type: ignore[import-not-found]
+from mkdocs.utils import get_relative_url  # type: ignore[import-not-found]
 
 SOURCE_URL = os.environ.get("AVIARY_SOURCE_URL", "").rstrip("/")
 # Without this file, the theme has the browser download Mermaid.
@@ -13,7 +14,7 @@ MERMAID = os.environ.get("AVIARY_MERMAID")
 MERMAID_URL = "assets/mermaid.min.js"
 
 
-def on_files(files, config):
+def on_files(files: Any, config: Any) -> None:
     """Adds Mermaid, and an index of the decisions in place of the listing of their folder."""
     index = "# Decisions\n\n"
     for file in files.documentation_pages():
@@ -24,8 +25,8 @@ def on_files(files, config):
         files.append(File.generated(config, MERMAID_URL, abs_src_path=MERMAID))
 
 
-def on_page_markdown(markdown, page, **_):
-    def rewrite(link):
+def on_page_markdown(markdown: str, page: Any, **_: object) -> str:
+    def rewrite(link: re.Match[str]) -> str:
         text, target, anchor = link.groups()
         path = posixpath.normpath(posixpath.join("docs", posixpath.dirname(page.file.src_uri), target))
         if path == "docs/decisions":
@@ -39,7 +40,7 @@ def on_page_markdown(markdown, page, **_):
     return re.sub(r"\[([^][]*)\]\((?!\w+:)([^)#\s]+)([^)\s]*)\)", rewrite, markdown)
 
 
-def on_page_content(html, page, **_):
+def on_page_content(html: str, page: Any, **_: object) -> str:
     if MERMAID and 'class="mermaid"' in html:
         return f'{html}<script src="{get_relative_url(MERMAID_URL, page.url)}"></script>'
     return html
