@@ -32,7 +32,7 @@ extension DoctorCheck {
         } else {
             found.append(
                 (
-                    .soon, range,
+                    .soon, "\(range) It lags, or has stopped.",
                     "See the log of aviary backup --follow, and check its disk, its login and its member's link to the leader."
                 ))
         }

@@ -217,6 +217,8 @@ struct BackupCommand: AsyncParsableCommand {
         try SelfContainedMark.write(
             upTo: tree.lastProcessedZxid, remark: verdict.rawValue, confirmation: confirmation,
             in: &copy)
+        let freshness = try BackupFreshness(
+            last: tree.lastProcessedZxid, snapshots: copy, logs: copy)
         for (name, _) in BackupFolder.earlierHistories(in: directories.dataDir) where all {
             let inner = "\(name)/\(Recovery.versionDirectory)"
             var earlier = try BackupFolder.open("\(target.temporaryPath)/\(inner)")
@@ -232,9 +234,7 @@ struct BackupCommand: AsyncParsableCommand {
         return Result(
             snapshots: backup.snapshots.map { ($0.name, $0.byteCount) },
             logs: backup.logs.map { ($0.name, $0.byteCount) }, epochs: names,
-            notes: backup.notes, tree: tree.snapshot,
-            freshness: try BackupFreshness(
-                last: tree.lastProcessedZxid, snapshots: copy, logs: copy))
+            notes: backup.notes, tree: tree.snapshot, freshness: freshness)
     }
 
     private func download(to target: NewDirectory) async throws -> Result {

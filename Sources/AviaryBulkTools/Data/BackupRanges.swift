@@ -30,6 +30,10 @@ struct BackupRanges {
         histories.contains { !$0.times.damage.isEmpty && $0.source.kind != .setAside(.damaged) }
     }
 
+    private static func damage(_ source: SourceHistory, _ times: RestorableTimes) -> [String] {
+        times.damage.map { ($0.file == nil ? "in \(source.name), " : "") + $0.description }
+    }
+
     func print(to output: Output) {
         for (source, times) in histories {
             let ranges = times.ranges
@@ -45,7 +49,9 @@ struct BackupRanges {
             if ranges.isEmpty, source.kind == .current, times.latest != nil {
                 output.line("  restorable to the last zxid only; the times are unknown")
             }
-            for damage in times.damage { output.line(output.bad("  damaged    \(damage)")) }
+            for damage in Self.damage(source, times) {
+                output.line(output.bad("  damaged    \(damage)"))
+            }
         }
     }
 
@@ -61,6 +67,6 @@ struct BackupRanges {
             }
         }
         json.endArray()
-        json.add("damage", histories.flatMap { $0.times.damage.map(\.description) })
+        json.add("damage", histories.flatMap { Self.damage($0.source, $0.times) })
     }
 }

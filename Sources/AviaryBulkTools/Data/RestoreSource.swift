@@ -106,14 +106,22 @@ struct RestoreSource {
                 "the state at \(time.text) is unknown; choose another time, a zxid or another source\n  "
                     + lines.joined(separator: "\n  "))
         }
-        // A server removes the mark, so files without one are taken to be current.
-        let isBackup = try SelfContainedMark.exists(in: history.snapshots(progress))
-        (target, isExact) = (.end, !isBackup && time.milliseconds <= Clock.wallMilliseconds)
-        if isExact { return }
-        let reason =
-            !isBackup
-            ? "is in the future"
-            : "\(times.isConfirmed ? "is" : "may be") after the backup was taken"
+        let files = try history.snapshots(progress)
+        let isBackup = try SelfContainedMark.exists(in: files)
+        // Only a standalone server's files are known to be all that there is.
+        let mayLag = try files.contains(EpochFiles.names[0]) && time.milliseconds > since
+        let reason: String? =
+            if isBackup {
+                "\(times.isConfirmed ? "is" : "may be") after the backup was taken"
+            } else if time.milliseconds > Clock.wallMilliseconds {
+                "is in the future"
+            } else {
+                mayLag
+                    ? "is after this member's log ends, so writes are missing if it was stopped or behind"
+                    : nil
+            }
+        (target, isExact) = (.end, reason == nil)
+        guard let reason else { return }
         warnings.append(
             "\(time.text) \(reason); the restored state ends with the last transaction, \(last) of "
                 + Timestamp(milliseconds: since).text

@@ -127,7 +127,8 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
         let created = changes.filter { $0.action == .create }.map(\.node)
         let versions =
             skipCounters ? DataVersions() : try await DataVersions(of: created, writes, zk)
-        for note in (counters?.notes ?? []) + versions.notes {
+        for note in (counters?.notes ?? []) + versions.notes + changes.compactMap(\.versionWarning)
+        {
             writeToStandardError("aviary: \(note)\n")
         }
         if !dryRun {

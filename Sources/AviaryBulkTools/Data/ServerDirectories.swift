@@ -77,6 +77,14 @@ package struct ServerDirectories {
     func requireLog() throws(StorageError) {
         let files = try PosixFiles(reading: try snapshots())
         let logFiles = try PosixFiles(reading: try logs())
+        let earlier = BackupFolder.earlierHistories(in: files.directory).map(\.name)
+        if !earlier.isEmpty || Files.exists("\(files.directory)/\(Backup.incomingDirectory)") {
+            throw StorageError(
+                .missing,
+                "\(dataDir) is a continuous backup without a current history"
+                    + (earlier.isEmpty
+                        ? "" : "; name one of its directories: \(earlier.joined(separator: ", "))"))
+        }
         guard try LogFile.names(in: logFiles).isEmpty, try !SnapshotFile.all(in: files).isEmpty,
             try !SelfContainedMark.exists(in: files)
         else { return }

@@ -40,6 +40,14 @@ struct SubtreeRestore: Sendable {
         let action: Action
         /// The live node when it was compared; nil if there was none.
         fileprivate let live: Stat?
+
+        /// Nil unless the node exists, and will have a lower version than it had.
+        var versionWarning: String? {
+            guard let live, live.version &+ (action == .overwrite ? 1 : 0) < node.stat.version
+            else { return nil }
+            return
+                "warning: \(node.path.shown) exists, and stays below its former version \(node.stat.version)"
+        }
     }
 
     /// The number of requests in flight. Even with 1 MB nodes, this many fit into the client's

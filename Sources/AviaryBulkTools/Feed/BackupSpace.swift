@@ -17,7 +17,7 @@ struct BackupSpace {
     private static let patience = Duration.seconds(5)
     private static let contestedPause = Duration.seconds(600)
 
-    /// At the last deletion: the space that the backup could use, and how much it freed.
+    /// At the last deletion on a full disk: the space that the backup could use, and how much it freed.
     private var last: (capacity: Int, freed: Int, at: ContinuousClock.Instant)?
 
     /// - Returns: whether another program has freed space meanwhile.
@@ -30,15 +30,17 @@ struct BackupSpace {
         return false
     }
 
-    /// - Parameter byteCount: the free space that the next write needs.
-    mutating func makeRoom(for byteCount: Int, in folder: borrowing BackupFolder)
+    /// - Parameters:
+    ///   - byteCount: the free space that the next write needs.
+    ///   - isFull: whether a write has failed.
+    mutating func makeRoom(for byteCount: Int, isFull: Bool, in folder: borrowing BackupFolder)
         throws(StorageError) -> Outcome
     {
         let free = Self.freeBytes(at: folder.path)
         let own = try Self.byteCount(in: folder, keeping: 0)
         let expendable = try Self.byteCount(in: folder, keeping: BackupUpkeep.minimumSnapshots)
         guard expendable > 0, free + expendable >= byteCount else { return .exhausted }
-        if let last, .now < last.at + Self.contestedPause,
+        if isFull, let last, .now < last.at + Self.contestedPause,
             last.capacity - (own + free) > max(last.freed / 2, Self.minimumBytes)
         {
             return .contested
@@ -52,7 +54,7 @@ struct BackupSpace {
                 return .exhausted
             }
         }
-        last = (own + free, own - (try Self.byteCount(in: folder, keeping: 0)), .now)
+        if isFull { last = (own + free, own - (try Self.byteCount(in: folder, keeping: 0)), .now) }
         return .deleted
     }
 

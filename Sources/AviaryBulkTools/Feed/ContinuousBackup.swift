@@ -161,7 +161,7 @@ final class ContinuousBackup: FeedConsumer {
         let (times, limit) = (outcome.times, Clock.wallMilliseconds - keep.milliseconds)
         (scanner, nextUpkeep) = (outcome.scanner, .now + BackupUpkeep.scrubInterval(keep: keep))
         if times.damage.count > status.damagedFiles {
-            for damage in times.damage { report("damagedFile", damage.description) }
+            for damage in times.damage { report("damagedFile", "the backup is damaged: \(damage)") }
         }
         status.damagedFiles = Int64(times.damage.count)
         status.start = times.unbrokenSince ?? times.latest?.since ?? 0
@@ -178,7 +178,7 @@ final class ContinuousBackup: FeedConsumer {
             report("deleted", "deleted \(directory), which is older than --keep")
         }
         hasRetriedWrite = false
-        if isDiskLow { _ = try makeRoom(for: snapshot.bytes) }
+        if isDiskLow { _ = try makeRoom(for: snapshot.bytes, isFull: false) }
     }
 
     private var isDiskLow: Bool {
@@ -198,11 +198,12 @@ final class ContinuousBackup: FeedConsumer {
         guard ending != .damaged, ending != .diverged, Files.exists(folder.current) else {
             return false
         }
-        return try makeRoom(for: BackupSpace.minimumBytes + (needsSnapshot ? snapshot.bytes : 0))
+        return try makeRoom(
+            for: BackupSpace.minimumBytes + (needsSnapshot ? snapshot.bytes : 0), isFull: true)
     }
 
-    private func makeRoom(for byteCount: Int) throws(StorageError) -> Bool {
-        switch try space.makeRoom(for: byteCount, in: folder) {
+    private func makeRoom(for byteCount: Int, isFull: Bool) throws(StorageError) -> Bool {
+        switch try space.makeRoom(for: byteCount, isFull: isFull, in: folder) {
         case .deleted:
             report("diskLow", "the disk is filling, so less history is kept than --keep asks")
             nextUpkeep = .now

@@ -23,7 +23,9 @@ package struct RestorableTimes: Sendable {
         package var description: String {
             guard costsTime else { return "\(problem); older files make up for it" }
             let start = from.map { " from \(Timestamp(milliseconds: $0).text)" } ?? ""
-            let end = until.map { " until \(Timestamp(milliseconds: $0).text)" } ?? " up to the end"
+            let end =
+                until.map { " until \(Timestamp(milliseconds: $0).text)" }
+                ?? " up to the end of that history"
             return "\(problem); that costs the times\(start)\(end)"
         }
     }

@@ -233,6 +233,9 @@ class Ranges(BackupCase):
         self.assertEqual(1, run.returncode)
         self.assertRegex(run.stderr, "backup/version-2 .* and .*diverged-20260101T000000Z")
         self.ends(0, "restore", self.backup / "version-2", "new", "--to-time", moments["/second"])
+        shutil.rmtree(self.backup / "version-2")
+        self.ends(1, "data", "verify", self.backup)
+        self.ends(1, "restore", self.backup, "empty")
 
     def test_old_damage_is_reported_and_spares_later_times(self):
         server = self.standalone()
@@ -301,6 +304,8 @@ class Undoing(BackupCase):
             follower.client().call(*operations.delete("/precious"))
             wait_until(lambda member=follower: "delete" in self.run_tool("log", member.configuration).stdout)
             follower.terminate()
+            stale = self.value("restore", follower.configuration, "new", "--dry-run", "--to-time", now())
+            self.assertFalse(stale["exact"])
             writes = [operations.set_data("/busy", bytes(4000))] * 1000
             bulk.complete(leader.client(), writes)
             follower.spawn()
