@@ -214,7 +214,9 @@ extension EnsembleView.Status {
         zxid = sample.zxid
         server = facts.name
         waiting = sample.waiting
-        roundTripMilliseconds = sample.values?["leader_round_trip_ms"].flatMap { Int($0) }
+        roundTripMilliseconds = sample.value("leader_round_trip_seconds").flatMap {
+            Int(exactly: ($0 * 1000).rounded())
+        }
         priorityWaitSeconds = sample.values?["leader_priority_wait_seconds"].flatMap { Int($0) }
     }
 }

@@ -189,9 +189,9 @@ package struct Server: Sendable {
     /// - Parameter isUrgent: ends the drain early.
     package func drain(until isUrgent: () -> Bool) async {
         await closePorts()
-        while !isUrgent(),
-            !driver.enter({ core, effects, now in core.drain(at: now, into: &effects) })
-        {
+        while !driver.enter({ core, effects, now in
+            core.drain(at: now, isUrgent: isUrgent(), into: &effects)
+        }) {
             try? await Task.sleep(for: .milliseconds(DrainStage.intervalMilliseconds))
         }
     }

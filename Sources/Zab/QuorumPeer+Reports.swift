@@ -103,6 +103,8 @@ extension QuorumPeer {
         case duplicateID(ServerID)
         /// This leader steps down for voters with a higher priority.
         case handingOver(to: [ServerID])
+        /// A follower has another `leaderPriority`.
+        case prioritiesDiffer(ServerID)
         /// A long catch-up of this server, or of one of its learners, is making progress.
         case catchingUp(learner: ServerID?, seconds: Int64)
     }

@@ -315,7 +315,9 @@ package struct QuorumPeer: ~Copyable, Sendable {
                 effects.append(.vote(election.notification, to: voter))
             }
         case .answered(let candidacy, let server, let link):
-            succession.note(candidacy, of: server, over: link, at: now)
+            if succession.note(candidacy, of: server, over: link, at: now) {
+                effects.append(.report(.prioritiesDiffer(server)))
+            }
         case .drainBegan: succession.isStopping = true
         case .clientsLeft:
             guard role == .leading, let leader = phase.leader else { return }

@@ -87,11 +87,11 @@ struct DoctorTests {
 
     @Test func `a priority is suggested only if the leader is far from a quorum`() {
         var facts = Self.healthy
-        for (index, time) in [40, 0, 2].enumerated() {
-            facts.members[index].now.values?["leader_round_trip_ms"] = "\(time)"
+        for (index, time) in [0.04, 0, 0.002].enumerated() {
+            facts.members[index].now.values?["leader_round_trip_seconds"] = "\(time)"
         }
         #expect(Self.findings(facts) == [])
-        facts.members[2].now.values?["leader_round_trip_ms"] = "41"
+        facts.members[2].now.values?["leader_round_trip_seconds"] = "0.041"
         #expect(Self.findings(facts).first?.advice.contains("leaderPriority=1:1,3:1") == true)
     }
 

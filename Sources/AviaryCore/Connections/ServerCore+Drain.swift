@@ -23,8 +23,11 @@ extension ServerCore {
 
     /// Call every `DrainStage.intervalMilliseconds`.
     ///
+    /// - Parameter isUrgent: waits for no client.
     /// - Returns: whether the server can stop.
-    package mutating func drain(at time: Now, into output: inout StepEffects) -> Bool {
+    package mutating func drain(
+        at time: Now, isUrgent: Bool = false, into output: inout StepEffects
+    ) -> Bool {
         enter(&output, at: time)
         defer { leave(&output) }
         if drainStage == nil {
@@ -36,7 +39,9 @@ extension ServerCore {
             connections.takesRequests = elapsed < DrainStage.patienceMilliseconds
             let hasClients = connections.closeIdle(&context)
             let mayAnswer = role != .looking || !holder.isEmpty && peer.mayReachQuorum
-            if hasClients, mayAnswer, elapsed < DrainStage.limitMilliseconds { return false }
+            if hasClients, mayAnswer, !isUrgent, elapsed < DrainStage.limitMilliseconds {
+                return false
+            }
             let unanswered = connections.all.count { !$0.isVisitor && $0.isOwedReplies }
             if unanswered > 0 {
                 context.effects.notices.append(.drainIncomplete(connections: unanswered))

@@ -16,7 +16,7 @@ enum MetricHelp {
         "tenant_delayed_requests", "tenant_refusals", "tenant_connections", "tenant_watches",
         "tenant_ephemerals", "keeper_extensions",
         "backup_start_timestamp_seconds", "backup_gap_timestamp_seconds", "backup_damaged_files",
-        "backup_shortened", "leader_round_trip_ms", "leader_priority_wait_seconds",
+        "backup_shortened", "leader_round_trip_seconds", "leader_priority_wait_seconds",
     ]
 
     /// Metrics that appear only in `mntr`, for collectors that expect them; Prometheus has them
@@ -220,8 +220,8 @@ enum MetricHelp {
         "backup_damaged_files":
             "Corrupt or missing files in the continuous backup's current history.",
         "backup_shortened": "1 if the continuous backup has lost history that --keep asks for.",
-        "leader_round_trip_ms":
-            "The shortest recent round trip from this member to its leader, in ms.",
+        "leader_round_trip_seconds":
+            "The shortest recent round trip from this member to its leader.",
         "leader_priority_wait_seconds":
             "How much longer leaderPriority is suspended, or backs off.",
         "tls_reload_failed": "1 while changed certificate files are refused.",

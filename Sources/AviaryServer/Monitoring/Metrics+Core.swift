@@ -127,7 +127,7 @@ extension Metrics {
         let elections = core.quorumStatistics
         let times = core.statistics.quorum
         if core.isMember, let time = core.roundTripMilliseconds {
-            gauge("leader_round_trip_ms", time)
+            fraction("leader_round_trip_seconds", Double(time) / 1000)
         }
         if let wait = core.priorityWaitMilliseconds {
             gauge("leader_priority_wait_seconds", (wait + 999) / 1000)

@@ -47,6 +47,10 @@ extension Logger {
             notice(
                 "handing over to a voter with a higher priority",
                 metadata: ["servers": "\(servers.text)"])
+        case .prioritiesDiffer(let server):
+            warning(
+                "a follower has another leaderPriority; the lead stays here until all are equal",
+                metadata: ["peer": "\(server)"])
         case .duplicateID(let server):
             error(
                 """

@@ -72,12 +72,16 @@ struct SuccessionPlanner: Sendable {
 
     // MARK: The leader
 
+    /// - Returns: true the first time that a follower turns out to have other priorities.
+    @discardableResult
     mutating func note(
         _ candidacy: Candidacy, of server: ServerID, over link: LinkID, at now: Instant
-    ) {
-        let since = followers[server]?.link == link ? followers[server]?.fitSince : nil
+    ) -> Bool {
+        let isNew = followers[server]?.link != link
+        let since = isNew ? nil : followers[server]?.fitSince
         followers[server] = Follower(
             link: link, candidacy: candidacy, heardAt: now, fitSince: since)
+        return isNew && candidacy.priorities != priorities.fingerprint
     }
 
     func isReviewDue(at now: Instant) -> Bool {

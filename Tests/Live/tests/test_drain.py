@@ -56,7 +56,7 @@ class Priority(DeploymentCase):
         hosts = self.serving()
         clients = [host.client(timeout_milliseconds=40_000) for host in hosts]
         with self.delaying(routes(hosts[0], hosts[1:]), 0.02):
-            wait(lambda: re.search(r"leader_round_trip_ms\t[4-9]\d\n", hosts[1].words("mntr")), "the distance")
+            wait(lambda: re.search(r"leader_round_trip_seconds\t0.0[4-9]", hosts[1].words("mntr")), "the distance")
             wait(lambda: [children(client) for client in clients] and preferred.mode() == "leader", "the handover")
         for number, client in enumerate(clients):
             self.assertEqual(rawclient.OK, client.create(f"/{number}").error)
