@@ -178,12 +178,11 @@ final class ContinuousBackup: FeedConsumer {
             report("deleted", "deleted \(directory), which is older than --keep")
         }
         hasRetriedWrite = false
-        if isDiskLow { _ = try makeRoom(for: snapshot.bytes, isFull: false) }
+        if try space.displace(snapshotBytes: snapshot.bytes, in: folder) { reportDeletion() }
     }
 
     private var isDiskLow: Bool {
-        Files.space(at: folder.path).map { Retention.shortage($0, reserve: 4 * snapshot.bytes) > 0 }
-            ?? false
+        BackupSpace.isLow(at: folder.path, snapshotBytes: snapshot.bytes)
     }
 
     /// - Returns: false if no deletion can make room.
@@ -192,21 +191,18 @@ final class ContinuousBackup: FeedConsumer {
         let needsSnapshot = upkeep?.zxid != nil || ending != nil
         download = nil
         try folder.removeIncoming()
-        if await BackupSpace.waitForRoom(at: folder.path) || Task.isCancelled { return true }
+        let hasOutgrownDisk = isDiskLow && (try? space.hasOwnCapacity(in: folder)) == true
+        if !hasOutgrownDisk, await BackupSpace.waitForRoom(at: folder.path) || Task.isCancelled {
+            return true
+        }
         // The space may have returned before the wait began. A quota does not show, so that is assumed only once.
         if !isDiskLow, !exchange(&hasRetriedWrite, with: true) { return true }
         guard ending != .damaged, ending != .diverged, Files.exists(folder.current) else {
             return false
         }
-        return try makeRoom(
-            for: BackupSpace.minimumBytes + (needsSnapshot ? snapshot.bytes : 0), isFull: true)
-    }
-
-    private func makeRoom(for byteCount: Int, isFull: Bool) throws(StorageError) -> Bool {
-        switch try space.makeRoom(for: byteCount, isFull: isFull, in: folder) {
-        case .deleted:
-            report("diskLow", "the disk is filling, so less history is kept than --keep asks")
-            nextUpkeep = .now
+        let needed = BackupSpace.minimumBytes + (needsSnapshot ? snapshot.bytes : 0)
+        switch try space.makeRoom(for: needed, isFull: true, in: folder) {
+        case .deleted: reportDeletion()
         case .contested:
             report(
                 "waiting", "another program is filling the disk, so deleting history would not help"
@@ -214,6 +210,11 @@ final class ContinuousBackup: FeedConsumer {
         case .exhausted: return false
         }
         return true
+    }
+
+    private func reportDeletion() {
+        report("diskLow", "the disk is filling, so less history is kept than --keep asks")
+        nextUpkeep = .now
     }
 
     func report(_ event: String, _ text: String) {
