@@ -160,11 +160,33 @@ class Gaps(BackupCase):
         backup.wait_for(event="setAside")
         self.assertEqual({"/old"}, self.names(self.restored()))
 
-    def test_a_small_disk_keeps_the_latest_state(self):
+    def mount_small_disk(self):
         self.backup.mkdir()
         if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=32m", "tmpfs", self.backup], check=False).returncode:
             self.skipTest("mounting a small disk needs root")
         self.addCleanup(subprocess.run, ["umount", "--lazy", self.backup], check=True)
+
+    def test_a_disk_that_another_program_fills_briefly_costs_no_history(self):
+        self.mount_small_disk()
+        server = self.standalone()
+        backup = self.follow(server)
+        backup.wait_for(event="ready")
+        client = server.client(timeout_milliseconds=40_000)
+        client.create("/app")
+        for number in range(1, 4):
+            bulk.complete(client, [operations.set_data("/app", bytes(20_000))] * 60)
+            wait_until(lambda number=number: sum(line["event"] == "snapshot" for line in backup.lines()) >= number)
+        snapshots, filler = set(self.backup.glob("version-2/snapshot.*")), self.backup / "filler"
+        self.assertRaises(OSError, filler.write_bytes, bytes(32 << 20))
+        client.create("/during", bytes(100_000))
+        time.sleep(1.5)
+        filler.unlink()
+        self.write(server, "/after")
+        self.assertLessEqual(snapshots, set(self.backup.glob("version-2/snapshot.*")))
+        self.assertEqual({"/app", "/during", "/after"}, self.names(self.restored()))
+
+    def test_a_small_disk_keeps_the_latest_state(self):
+        self.mount_small_disk()
         server = self.standalone()
         backup = self.follow(server)
         backup.wait_for(event="ready")
