@@ -107,6 +107,9 @@ struct BenchLoad: Sendable {
         }
     }
 
+    /// A sender that is behind yields after this many requests, so that replies are timed when they arrive.
+    private static let maximumBurst = 64
+
     /// Sends requests on schedule, without waiting for replies.
     private func send(
         _ connection: BenchConnection, at rate: Int, _ sent: AsyncStream<Sent>.Continuation,
@@ -119,10 +122,13 @@ struct BenchLoad: Sendable {
         while schedule.due < end, !Task.isCancelled {
             let now = BenchClock.now()
             if now >= end { break }
+            var count = 0
             while schedule.due <= now, schedule.due < end, !outstanding.isFull {
                 outstanding.add()
                 sent.yield(Sent(request: connection.issue(&random), due: schedule.due))
                 schedule.next()
+                count += 1
+                if count.isMultiple(of: Self.maximumBurst) { await Task.yield() }
             }
             do {
                 let soon = BenchClock.now() + 1_000_000
