@@ -123,12 +123,15 @@ struct BenchLoad: Sendable {
             let now = BenchClock.now()
             if now >= end { break }
             var count = 0
-            while schedule.due <= now, schedule.due < end, !outstanding.isFull {
+            while schedule.due <= now, count < Self.maximumBurst, !outstanding.isFull {
                 outstanding.add()
                 sent.yield(Sent(request: connection.issue(&random), due: schedule.due))
                 schedule.next()
                 count += 1
-                if count.isMultiple(of: Self.maximumBurst) { await Task.yield() }
+            }
+            if count == Self.maximumBurst {
+                await Task.yield()
+                continue
             }
             do {
                 let soon = BenchClock.now() + 1_000_000
