@@ -129,6 +129,20 @@ struct StalledLeaderTests {
         #expect(bench.pass(250).isEmpty)
     }
 
+    @Test func `late echoes cause no further heartbeats`() {
+        var bench = synchronized()
+        _ = bench.fromLeader(.upToDate)
+        ping(&bench, for: 3000)
+        let sent = bench.time
+        ping(&bench, for: 2000, isHeard: false)
+        #expect(!bench.pass(250).isEmpty)
+        for delay in [250, 500] as [Int64] {
+            _ = bench.fromLeader(.echo(sent + delay))
+            #expect(bench.pass(0).isEmpty)
+        }
+        #expect(bench.pass(250).contains(.lagging(milliseconds: 2250)))
+    }
+
     @Test func `a serving follower applies a backlog in batches, and answers a sync in order`() {
         var bench = synchronized { $0.batchByteLimit = 16 }
         _ = bench.fromLeader(.upToDate)

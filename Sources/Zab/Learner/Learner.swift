@@ -334,7 +334,9 @@ struct Learner: Sendable {
         let sent = max(min(time, now), service.heardAt ?? time)
         service.heardAt = sent
         observerMaster?.heardAt = sent
-        nextHeartbeat = max(now, sent.adding(milliseconds: leaderTimeout))
+        // An echo only postpones the next heartbeat. If a late one caused another, they would multiply
+        // and fill a narrow link.
+        nextHeartbeat = max(nextHeartbeat ?? now, sent.adding(milliseconds: leaderTimeout))
     }
 
     /// Reports a digest mismatch to the leader, which decides whose tree is wrong.
