@@ -35,7 +35,7 @@ struct HealthProbes: Sendable {
                 core.isEmptyMember
             )
         }
-        var members: [(key: String, value: JSON)] = [
+        var members: [(key: String, value: AdminJSON)] = [
             ("role", .string(mode.rawValue)), ("zxid", .string("\(zxid)")),
         ]
         if isEmpty { members.append(("empty", .bool(true))) }
@@ -59,7 +59,7 @@ struct HealthProbes: Sendable {
         return .json(.object(members), status: isReady ? .ok : .serviceUnavailable)
     }
 
-    private static func json(_ ensemble: EnsembleConfiguration) -> JSON {
+    private static func json(_ ensemble: EnsembleConfiguration) -> AdminJSON {
         .object([
             ("version", .number(ensemble.version.rawValue)),
             ("members", .array(ensemble.members.map { .number($0.id.rawValue) })),

@@ -1,4 +1,5 @@
 import AviaryCore
+import AviaryWire
 
 /// The load during one period, in bounded memory.
 struct LoadPeriod: Sendable {

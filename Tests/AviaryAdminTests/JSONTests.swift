@@ -5,7 +5,7 @@ import Testing
 
 @Suite(.sessions)
 struct JSONTests {
-    private let value = JSON.object([
+    private let value = AdminJSON.object([
         ("a", .array([.number(1), .object([("b", .string("x\n"))])])), ("c", .array([])),
         ("d", .object([])), ("e", .null),
     ])

@@ -1,5 +1,6 @@
 import AviaryConfiguration
 import AviaryCore
+import AviaryWire
 import Foundation
 import TestSupport
 import Testing

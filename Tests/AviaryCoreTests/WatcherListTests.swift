@@ -1,3 +1,4 @@
+import AviaryWire
 import TestSupport
 import Testing
 

@@ -1,4 +1,5 @@
 import AviaryCore
+import AviaryWire
 import NIOCore
 import TestSupport
 import Testing

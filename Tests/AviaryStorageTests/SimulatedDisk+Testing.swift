@@ -1,4 +1,5 @@
 import AviaryCore
+import AviaryWire
 
 @testable import AviarySimulation
 

@@ -1,5 +1,6 @@
 import AviaryCore
 import AviaryStorage
+import AviaryWire
 import NIOCore
 import TestSupport
 import Testing

@@ -10,8 +10,8 @@ extension AdminCommands {
     func connections(brief: Bool) -> Members {
         let views = monitor.read { $0.connectionViews }
         let list = { (isEncrypted: Bool) in
-            JSON.array(
-                views.filter { $0.isEncrypted == isEncrypted }.map { JSON($0, brief: brief) })
+            AdminJSON.array(
+                views.filter { $0.isEncrypted == isEncrypted }.map { AdminJSON($0, brief: brief) })
         }
         return [("connections", list(false)), ("secure_connections", list(true))]
     }
@@ -49,7 +49,9 @@ extension AdminCommands {
         for (path, sessions) in watches {
             for session in sessions { paths[session, default: []].append(path) }
         }
-        let members = paths.sorted { $0.key < $1.key }.map { ("\($0.rawValue)", JSON.paths($1)) }
+        let members = paths.sorted { $0.key < $1.key }.map {
+            ("\($0.rawValue)", AdminJSON.paths($1))
+        }
         return .members([("session_id_to_watched_paths", .object(members))])
     }
 
@@ -59,20 +61,20 @@ extension AdminCommands {
         return .members([("path_to_session_ids", .object(members))])
     }
 
-    private static func list(_ sessions: [SessionID]) -> JSON {
+    private static func list(_ sessions: [SessionID]) -> AdminJSON {
         .array(sessions.map { .integer($0.rawValue) })
     }
 }
 
-extension JSON {
-    fileprivate static func paths(_ paths: [Path]) -> JSON {
+extension AdminJSON {
+    fileprivate static func paths(_ paths: [Path]) -> AdminJSON {
         .array(paths.map { .string("\($0)") })
     }
 
     /// Source: ServerCnxn.getConnectionInfo, ZooKeeper 3.9.5.
     fileprivate init(_ view: ConnectionView, brief: Bool) {
         let statistics = view.statistics
-        var members: [(key: String, value: JSON)] = [
+        var members: [(key: String, value: AdminJSON)] = [
             ("remote_socket_address", .string("\(view.remote.host):\(view.remote.port)")),
             ("interest_ops", .integer(1)), ("outstanding_requests", .number(view.queued)),
             ("packets_received", .number(statistics.received)),

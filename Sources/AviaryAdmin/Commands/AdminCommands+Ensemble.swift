@@ -26,7 +26,7 @@ extension AdminCommands {
         return .later { [monitor] loop in
             monitor.learnerTraffic(on: loop).map { traffic in
                 let entries = observers.compactMap { observer in
-                    traffic.first { $0.learner == observer.server }.map { JSON(observer, $0) }
+                    traffic.first { $0.learner == observer.server }.map { AdminJSON(observer, $0) }
                 }
                 return [
                     ("synced_observers", .number(observers.count)), ("observers", .array(entries)),
@@ -40,7 +40,7 @@ extension AdminCommands {
         let voters = members.filter { !$0.isObserver }.map { member in
             (
                 "\(member.id)",
-                JSON.object([
+                AdminJSON.object([
                     ("server_addresses", .texts(member.addresses.map(\.quorumText))),
                     ("election_addresses", .texts(member.addresses.map(\.electionText))),
                     ("client_address", .string(member.clientText)),
@@ -70,11 +70,11 @@ extension AdminCommands {
     }
 }
 
-extension JSON {
+extension AdminJSON {
     /// Source: MultipleAddresses, ZooKeeper 3.9.5, whose getters become keys.
-    fileprivate static func addresses(_ addresses: [(host: String, port: Int)]) -> JSON {
+    fileprivate static func addresses(_ addresses: [(host: String, port: Int)]) -> AdminJSON {
         let all = addresses.map { HostText.text($0.host, ports: $0.port) }
-        let first = JSON.string(all.first ?? "")
+        let first = AdminJSON.string(all.first ?? "")
         return .object([
             ("empty", .bool(all.isEmpty)), ("all_addresses", .texts(all)),
             ("wildcard_addresses", .texts(addresses.map { "0.0.0.0:\($0.port)" })),
@@ -97,7 +97,7 @@ extension EnsembleConfiguration.QuorumAddress {
     fileprivate var quorumText: String { HostText.text(host, ports: quorumPort) }
 }
 
-extension JSON {
+extension AdminJSON {
     /// Source: LearnerHandler.getLearnerHandlerInfo, ZooKeeper 3.9.5.
     fileprivate init(_ observer: QuorumPeer.LearnerView, _ traffic: LearnerTraffic) {
         self = .object([

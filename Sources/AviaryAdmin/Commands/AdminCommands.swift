@@ -13,7 +13,7 @@ import Zab
 ///
 /// Source: org.apache.zookeeper.server.admin.Commands, ZooKeeper 3.9.5.
 struct AdminCommands: Sendable {
-    typealias Members = [(key: String, value: JSON)]
+    typealias Members = [(key: String, value: AdminJSON)]
 
     /// A command's result or error.
     enum Answer {
@@ -198,7 +198,7 @@ extension AdminCommands {
         let status = monitor.status
         let statistics = status.statistics
         let latency = statistics.latency
-        let response = JSON(statistics.responseSizes)
+        let response = AdminJSON(statistics.responseSizes)
         var members: Members = [
             ("version", .string(AviaryVersion.zooKeeperText)),
             ("read_only", .bool(status.isReadOnly)),
@@ -227,12 +227,12 @@ extension AdminCommands {
                 ])
             ), ("client_response", response),
         ]
-        if status.leads { members.append(("proposal_stats", JSON(statistics.proposalSizes))) }
+        if status.leads { members.append(("proposal_stats", AdminJSON(statistics.proposalSizes))) }
         return members + [("node_count", .number(status.nodeCount))]
     }
 }
 
-extension JSON {
+extension AdminJSON {
     fileprivate init(_ sizes: Statistics.ByteSizes) {
         self = .object([
             ("last_buffer_size", .number(sizes.last)), ("min_buffer_size", .number(sizes.minimum)),
@@ -242,7 +242,7 @@ extension JSON {
 }
 
 extension MonitorText.Value {
-    fileprivate var json: JSON {
+    fileprivate var json: AdminJSON {
         switch self {
         case .text(let text): .string(text)
         case .integer(let value): .integer(value)

@@ -67,7 +67,7 @@ final class Comparisons: Sendable {
         }
     }
 
-    private static func answer(_ body: () throws(StorageError) -> JSON) -> AdminResponse {
+    private static func answer(_ body: () throws(StorageError) -> AdminJSON) -> AdminResponse {
         do throws(StorageError) {
             return .json(try body())
         } catch {
@@ -109,7 +109,7 @@ final class Comparisons: Sendable {
         return tree
     }
 
-    private func compare(_ query: Query) throws(StorageError) -> JSON {
+    private func compare(_ query: Query) throws(StorageError) -> AdminJSON {
         try checkSize()
         let first = try tree(at: try Self.target(query.from))
         let second =
@@ -121,7 +121,7 @@ final class Comparisons: Sendable {
 
     private func compare(
         _ upload: Upload
-    ) throws(StorageError) -> JSON {
+    ) throws(StorageError) -> AdminJSON {
         let files = try upload.files()
         try checkSize()
         var restoration = Restoration(Restoration.Settings(recovery: recoverySettings))
@@ -139,7 +139,7 @@ final class Comparisons: Sendable {
 
     private func differences(
         of first: TreeSnapshot, at zxid: Zxid, and second: TreeSnapshot
-    ) -> JSON {
+    ) -> AdminJSON {
         var list = DifferenceList()
         TreeDifference.forEachNode(of: first, and: second) { path, one, other in
             list.add(path, one, first.acls, other, second.acls)
@@ -230,22 +230,23 @@ private struct DifferenceList {
                 hasOtherACL: kind == .changed && list != otherList))
     }
 
-    var members: [(key: String, value: JSON)] {
-        let list = items.map { item -> JSON in
+    var members: [(key: String, value: AdminJSON)] {
+        let list = items.map { item -> AdminJSON in
             .object([
                 ("kind", .string(item.kind.rawValue)), ("path", .string("\(item.path)")),
                 ("before", Self.data(of: item.before)), ("after", Self.data(of: item.after)),
                 ("hasOtherACL", .bool(item.hasOtherACL)),
             ])
         }
-        let numbers = [Kind.added, .removed, .changed].map { kind -> (key: String, value: JSON) in
+        let numbers = [Kind.added, .removed, .changed].map {
+            kind -> (key: String, value: AdminJSON) in
             (kind.rawValue, .number(counts[kind] ?? 0))
         }
         return numbers + [("differences", .array(list))]
     }
 
     /// A prefix of the node's data; null if the node or its data is absent.
-    private static func data(of node: TreeSnapshot.Node?) -> JSON {
+    private static func data(of node: TreeSnapshot.Node?) -> AdminJSON {
         guard let data = node?.data else { return .null }
         return .string("\(Base64.encode(Array(data.prefix(maximumDataBytes))))")
     }

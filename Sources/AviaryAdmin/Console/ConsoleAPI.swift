@@ -33,7 +33,7 @@ struct ConsoleAPI: Sendable {
     }
 
     /// The server's state, sent as an event every second.
-    var state: JSON {
+    var state: AdminJSON {
         let disk = monitor.diskStatistics
         let core = monitor.read { core in
             (
@@ -120,9 +120,9 @@ struct ConsoleAPI: Sendable {
             after.map { last in named.partitioningIndex { $0.name > last } }
             ?? request.value("start").flatMap { Int($0) } ?? 0
         let reader = monitor.read { core in core.reader(with: identities(request)) }
-        let page = named.dropFirst(max(0, start)).prefix(max(0, limit)).map { child -> JSON in
+        let page = named.dropFirst(max(0, start)).prefix(max(0, limit)).map { child -> AdminJSON in
             guard reader.mayRead(tree.acl(of: child.id)) else {
-                let hidden = ["children", "bytes", "ephemeral"].map { ($0, JSON.null) }
+                let hidden = ["children", "bytes", "ephemeral"].map { ($0, AdminJSON.null) }
                 return .object([("name", .string("\(child.name)"))] + hidden)
             }
             let stat = tree.stat(of: child.id)
@@ -172,10 +172,10 @@ struct ConsoleAPI: Sendable {
         }
     }
 
-    private static func json(of node: NodeView, at path: Path, maximumDataBytes: Int) -> JSON {
+    private static func json(of node: NodeView, at path: Path, maximumDataBytes: Int) -> AdminJSON {
         let stat = node.stat
         let data = node.data ?? []
-        var members: [(key: String, value: JSON)] = [
+        var members: [(key: String, value: AdminJSON)] = [
             ("path", .string("\(path)")), ("isNull", .bool(node.data == nil)),
             ("bytes", .number(data.count)),
             ("data", .string("\(Base64.encode(Array(data.prefix(maximumDataBytes))))")),
@@ -255,7 +255,7 @@ struct ConsoleAPI: Sendable {
                 .object([("error", .string("The log cannot be read: \(error)"))]),
                 status: .internalServerError)
         }
-        let changes = history.changes.map { kind, header -> JSON in
+        let changes = history.changes.map { kind, header -> AdminJSON in
             let client = clients.first { $0.session == header.session }
             return .object([
                 ("kind", .string(kind.rawValue)), ("zxid", .string("\(header.zxid)")),
@@ -270,7 +270,7 @@ struct ConsoleAPI: Sendable {
     // MARK: Clients
 
     /// Only administrators see the clients' authenticated identities.
-    func sessions(for principal: AdminPrincipal) -> JSON {
+    func sessions(for principal: AdminPrincipal) -> AdminJSON {
         let views = monitor.read { $0.connectionViews }
         let ephemerals = monitor.ephemerals(for: principal)
         let counts = Dictionary(uniqueKeysWithValues: ephemerals.map { ($0.session, $0.paths) })
@@ -302,7 +302,7 @@ struct ConsoleAPI: Sendable {
         ])
     }
 
-    private var tenants: JSON {
+    private var tenants: AdminJSON {
         .array(
             monitor.read { $0.tenantUsage }.map { tenant, usage in
                 .object([
@@ -324,7 +324,7 @@ struct ConsoleAPI: Sendable {
             })
     }
 
-    func watches(for principal: AdminPrincipal) -> JSON {
+    func watches(for principal: AdminPrincipal) -> AdminJSON {
         let watches = monitor.watchedPaths.filter { monitor.isVisible($0.path, to: principal) }
             .map {
                 (
@@ -340,7 +340,7 @@ struct ConsoleAPI: Sendable {
             (.persistentRecursive, "recursive"),
         ]
         let paths = mostWatched.prefix(Self.maximumPageSize).map { path, modes, sessions in
-            JSON.object([
+            AdminJSON.object([
                 ("path", .string("\(path)")), ("count", .number(sessions.count)),
                 ("kinds", .texts(kinds.filter { modes.contains($0.0) }.map(\.1))),
                 ("sessions", .texts(sessions.sorted().prefix(20).map { "\($0)" })),

@@ -65,14 +65,14 @@ struct ConsoleAccounts: Sendable {
         return madeUp?.isEmpty == false
     }
 
-    private func json(of principal: AdminPrincipal, _ request: AdminRequest) -> JSON {
+    private func json(of principal: AdminPrincipal, _ request: AdminRequest) -> AdminJSON {
         let names = principal.login?.identities ?? []
         let isAdministrator = monitor.permits(.seePrivate, by: principal.caller)
         let nodeCount = monitor.read { core in core.nodeCount(naming: names) }
         let snapshot = monitor.permits(.downloadSnapshot, by: principal.caller)
         let hidden = monitor.refusal(to: .browse, by: principal.caller)?.message
         return .object([
-            ("user", (principal.login?.user).map { JSON.string($0) } ?? .null),
+            ("user", (principal.login?.user).map { AdminJSON.string($0) } ?? .null),
             ("mayUnlockAnonymously", .bool(mayUnlockAnonymously(request))),
             ("certificate", request.certificate.map { .string($0) } ?? .null),
             // The digest scheme accepts any password, so a digest identity does not count as

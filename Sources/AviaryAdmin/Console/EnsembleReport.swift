@@ -10,10 +10,10 @@ import Zab
 struct EnsembleReport: Sendable {
     let monitor: Monitor
 
-    func members(_ survey: MemberSurvey.Result) -> JSON {
+    func members(_ survey: MemberSurvey.Result) -> AdminJSON {
         let facts = survey.facts
         let mode = monitor.read { $0.mode.rawValue }
-        let common = [("mode", JSON.string(mode))] + monitor.names
+        let common = [("mode", AdminJSON.string(mode))] + monitor.names
         guard let configuration = facts.configuration else {
             return .object(common + [("members", .array([]))])
         }
@@ -34,7 +34,7 @@ struct EnsembleReport: Sendable {
 
     private func json(
         of member: EnsembleConfiguration.Member, _ view: EnsembleView, _ facts: EnsembleFacts
-    ) -> JSON {
+    ) -> AdminJSON {
         let (own, leader, zxid, learners) = monitor.read { core in
             (core.ownID, core.leaderID, core.tree.lastProcessedZxid, core.learners)
         }
@@ -42,7 +42,7 @@ struct EnsembleReport: Sendable {
         let learner = learners.first { $0.server == member.id }
         // An observer's "leader" may be the follower that it is connected to.
         let isOwnLeader = member.id == leader && view[own].mode == .follower
-        var fields: [(key: String, value: JSON)] = [
+        var fields: [(key: String, value: AdminJSON)] = [
             ("id", .string("\(member.id)")), ("observer", .bool(member.isObserver)),
             ("address", .string(member.addresses.first?.electionText ?? "")),
             ("own", .bool(member.id == own)),
@@ -67,17 +67,17 @@ struct EnsembleReport: Sendable {
             fields.append(("lag", .integer(max(0, zxid.rawValue - learner.acknowledged.rawValue))))
         }
         if own == leader {
-            let isInSync = JSON.bool(member.id == own || learner != nil)
+            let isInSync = AdminJSON.bool(member.id == own || learner != nil)
             fields += [("inStep", isInSync), ("inSync", isInSync)]
         }
         return .object(fields)
     }
 
-    func findings(_ survey: MemberSurvey.Result) -> JSON {
+    func findings(_ survey: MemberSurvey.Result) -> AdminJSON {
         let diagnosis = Diagnosis(survey.facts, DoctorCheck.all)
         let skipped = diagnosis.skipped.flatMap(\.checks)
         let findings = diagnosis.findings.map {
-            JSON.object([
+            AdminJSON.object([
                 ("urgency", .string($0.urgency.rawValue)), ("check", .string($0.check)),
                 ("problem", .string($0.problem.asSentence)), ("advice", .string($0.advice)),
                 ("severity", .string($0.urgency.rawValue)),
@@ -94,7 +94,7 @@ struct EnsembleReport: Sendable {
 
 extension Monitor {
     /// The names of the ensemble and of this host.
-    var names: [(key: String, value: JSON)] {
+    var names: [(key: String, value: AdminJSON)] {
         let listed = read { $0.ensemble?.member($0.ownID)?.addresses.first?.host }
         let host = listed.flatMap { HostText.isWildcard(canonical: $0) ? nil : $0 }
         return [

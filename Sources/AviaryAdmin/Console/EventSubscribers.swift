@@ -189,7 +189,7 @@ final class EventSubscribers: TreeObserver {
         -> Event?
     {
         if changes.isEmpty && more == 0 { return nil }
-        let list = JSON.array(
+        let list = AdminJSON.array(
             changes.map { change, last, count in
                 .object([
                     ("type", .string(change.type.consoleName)), ("path", .string("\(change.path)")),
@@ -197,7 +197,8 @@ final class EventSubscribers: TreeObserver {
                 ])
             })
         return Event(
-            "change", JSON.object([("changes", list), ("more", .number(more))]).line, isNeeded: true
+            "change", AdminJSON.object([("changes", list), ("more", .number(more))]).line,
+            isNeeded: true
         )
     }
 }

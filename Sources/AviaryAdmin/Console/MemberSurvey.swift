@@ -40,7 +40,7 @@ final class MemberSurvey: Sendable {
 
     init(_ monitor: Monitor) { self.monitor = monitor }
 
-    func response(_ json: @escaping @Sendable (Result) -> JSON) -> AdminResponse {
+    func response(_ json: @escaping @Sendable (Result) -> AdminJSON) -> AdminResponse {
         .later { [self] loop in
             current(on: loop).map { .json(json($0)) }.recover { _ in .busy }
         }

@@ -6,7 +6,7 @@ struct OwnerReport: Sendable {
     let session: SessionID
 
     /// `unexamined` names the members that did not list their clients, and so may have the owner.
-    func json(_ survey: MemberSurvey.Result) -> JSON {
+    func json(_ survey: MemberSurvey.Result) -> AdminJSON {
         let (facts, id) = (survey.facts, "\(session)")
         let connections = facts.members.flatMap { member in
             (member.now.connections ?? []).filter { $0.session == id }
@@ -18,8 +18,8 @@ struct OwnerReport: Sendable {
         let rejecting: [String] = facts.failedGuesses.keys.map { "server \($0)" }
         return .object([
             ("session", .string(id)),
-            ("server", newest.map { JSON.string($0.server) } ?? .null),
-            ("address", newest.map { JSON.string($0.line.endpoint) } ?? .null),
+            ("server", newest.map { AdminJSON.string($0.server) } ?? .null),
+            ("address", newest.map { AdminJSON.string($0.line.endpoint) } ?? .null),
             ("unexamined", .texts((silent + rejecting).sorted())),
         ])
     }

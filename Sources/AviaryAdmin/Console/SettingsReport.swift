@@ -9,9 +9,9 @@ struct SettingsReport {
     let monitor: Monitor
     private var configuration: ServerConfiguration { monitor.currentSettings }
 
-    var json: JSON {
+    var json: AdminJSON {
         let members = memberLines
-        let sections = ConfigurationKey.sections.map { section -> JSON in
+        let sections = ConfigurationKey.sections.map { section -> AdminJSON in
             let own = section.keys.flatMap { rows(of: $0) }
             let isOfMembers = section.keys.contains { $0.name == "server.*" }
             return .object([
@@ -28,7 +28,7 @@ struct SettingsReport {
     private func row(
         _ name: String, of key: ConfigurationKey?, _ value: String, isDefault: Bool = false,
         _ entry: PropertiesText.Entry?
-    ) -> JSON {
+    ) -> AdminJSON {
         .object([
             ("key", .string(name)), ("value", .string(value)),
             ("unit", .string(key?.setting?.unit ?? "")), ("isDefault", .bool(isDefault)),
@@ -39,12 +39,12 @@ struct SettingsReport {
 
     /// The entry's line number. Null if the entry is not in the file, because it comes from
     /// `source`, or is not set.
-    private func line(of entry: PropertiesText.Entry?) -> JSON {
+    private func line(of entry: PropertiesText.Entry?) -> AdminJSON {
         guard let entry, entry.source == nil, configuration.file != nil else { return .null }
         return .number(entry.line)
     }
 
-    private func rows(of key: ConfigurationKey) -> [JSON] {
+    private func rows(of key: ConfigurationKey) -> [AdminJSON] {
         if let (value, isDefault) = configuration.shownValue(of: key) {
             let entry = configuration.origins[key.name]
             return [
@@ -58,7 +58,7 @@ struct SettingsReport {
     }
 
     /// The current members, which a reconfiguration may have changed.
-    private var memberLines: [JSON] {
+    private var memberLines: [AdminJSON] {
         let ensemble = monitor.read { $0.ensemble }
         let lines = ensemble.map { "\($0.text)" } ?? ""
         return lines.split(separator: "\n").compactMap { line in
@@ -74,7 +74,7 @@ struct SettingsReport {
 
     /// Keys that are set but have no effect. Their values are hidden, since a value may be a
     /// secret.
-    private var ineffective: [JSON] {
+    private var ineffective: [AdminJSON] {
         configuration.origins.entries.compactMap { entry in
             guard let reason = Self.reason(for: entry.key) else { return nil }
             return .object([

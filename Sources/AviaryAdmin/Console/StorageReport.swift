@@ -26,7 +26,7 @@ struct StorageReport {
         }
     }
 
-    private var nextSnapshot: [(key: String, value: JSON)] {
+    private var nextSnapshot: [(key: String, value: AdminJSON)] {
         let due = monitor.read { $0.snapshotDue }
         return [
             ("transactions", .number(due.transactions)), ("isWriting", .bool(due.isWriting)),
@@ -35,7 +35,7 @@ struct StorageReport {
         ]
     }
 
-    private var disks: JSON {
+    private var disks: AdminJSON {
         .array(
             monitor.configuration.disks.map {
                 .object([
@@ -47,13 +47,13 @@ struct StorageReport {
 
     // MARK: Syncs
 
-    private var syncs: [(key: String, value: JSON)] {
+    private var syncs: [(key: String, value: AdminJSON)] {
         let statistics = monitor.diskStatistics
         let times = statistics.syncTimes
         let ends = (0..<Self.barCount).map { Int64(1) << Int64($0) }
         // Times are whole milliseconds, so "below 4 ms" means at most 3.
         let counts = times.counts(upTo: ends.map { $0 - 1 })
-        let bars = ends.indices.map { index -> JSON in
+        let bars = ends.indices.map { index -> AdminJSON in
             let before = index > 0 ? counts[index - 1] : 0
             return .object([
                 ("below", .integer(ends[index])), ("count", .number(counts[index] - before)),
@@ -68,7 +68,7 @@ struct StorageReport {
 
     // MARK: Files
 
-    private func files() throws(StorageError) -> [(key: String, value: JSON)] {
+    private func files() throws(StorageError) -> [(key: String, value: AdminJSON)] {
         let paths = [configuration.snapshotDirectory, configuration.logDirectory]
         let purges = configuration.autopurgeIntervalMilliseconds > 0
         let kept = configuration.autopurgeSnapRetainCount
@@ -77,9 +77,9 @@ struct StorageReport {
         let all = try StoredFile.all(
             snapshots: try PosixFiles(reading: paths[0]), logs: try PosixFiles(reading: paths[1]),
             keeping: purges ? kept - 1 : kept)
-        let bytes = { (files: [StoredFile]) in JSON.number(files.reduce(0) { $0 + $1.size }) }
+        let bytes = { (files: [StoredFile]) in AdminJSON.number(files.reduce(0) { $0 + $1.size }) }
         let purged = all.filter(\.isPurged)
-        let list = all.reversed().prefix(Self.maximumFiles).map { file -> JSON in
+        let list = all.reversed().prefix(Self.maximumFiles).map { file -> AdminJSON in
             .object([
                 ("kind", .string(file.kind.rawValue)), ("name", .string(file.name)),
                 ("bytes", .number(file.size)), ("isPurged", .bool(file.isPurged)),

@@ -44,7 +44,7 @@ struct TreeSearch: Sendable {
             return .descend
         }
         let list = matches.sorted { $0.path < $1.path }.map { path, excerpt in
-            JSON.object([
+            AdminJSON.object([
                 ("path", .string("\(path)")), ("excerpt", excerpt.map { .string($0) } ?? .null),
             ])
         }

@@ -100,17 +100,19 @@ struct AdminResponse: Error {
         AdminResponse(status: status, contentType: "text/plain; charset=utf-8", body: body)
     }
 
-    static func json(_ value: JSON, status: HTTPResponseStatus = .ok) -> AdminResponse {
+    static func json(_ value: AdminJSON, status: HTTPResponseStatus = .ok) -> AdminResponse {
         AdminResponse(status: status, contentType: "application/json", body: value.text)
     }
 
     /// A response in the format of Apache's commands, whose JSON ends with the keys `command` and
     /// `error`.
     static func command(
-        _ name: String, _ members: [(key: String, value: JSON)] = [], error: String?,
+        _ name: String, _ members: [(key: String, value: AdminJSON)] = [], error: String?,
         status: HTTPResponseStatus = .ok
     ) -> AdminResponse {
-        let end = [("command", .string(name)), ("error", error.map { .string($0) } ?? JSON.null)]
+        let end = [
+            ("command", .string(name)), ("error", error.map { .string($0) } ?? AdminJSON.null),
+        ]
         return json(.object(members + end), status: status)
     }
 

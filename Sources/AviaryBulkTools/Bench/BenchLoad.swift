@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryCore
+import AviaryWire
 import Synchronization
 
 /// Generates load until the time is up.

@@ -1,3 +1,5 @@
+package import AviaryWire
+
 /// A sample whose counts also stand for the similar requests that were not sampled.
 package protocol WeightedSample {
     var counts: LoadCounts { get set }

@@ -2,6 +2,7 @@ import AviaryClient
 import AviaryCore
 import AviaryRecipes
 import AviaryTesting
+import AviaryWire
 import Foundation
 import TestSupport
 import Testing

@@ -1,7 +1,7 @@
 import AviaryText
 
 /// A JSON value for the admin server's responses, formatted like Apache's.
-enum JSON: Sendable {
+enum AdminJSON: Sendable {
     case null
     case bool(Bool)
     case integer(Int64)
@@ -9,12 +9,14 @@ enum JSON: Sendable {
     case string(String)
     /// Text that is JSON already.
     case encoded(String)
-    case array([JSON])
+    case array([AdminJSON])
     /// A JSON object, whose keys are written in the given order.
-    case object([(key: String, value: JSON)])
+    case object([(key: String, value: AdminJSON)])
 
-    static func number(_ value: some BinaryInteger) -> JSON { .integer(Int64(clamping: value)) }
-    static func texts(_ texts: [String]) -> JSON { .array(texts.map { .string($0) }) }
+    static func number(_ value: some BinaryInteger) -> AdminJSON {
+        .integer(Int64(clamping: value))
+    }
+    static func texts(_ texts: [String]) -> AdminJSON { .array(texts.map { .string($0) }) }
 
     var text: String { text(.indented) }
     var line: String { text(.oneLine) }
