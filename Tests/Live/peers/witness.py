@@ -1,4 +1,4 @@
-"""kazoo|c HOST PATH: reports what a client notices of a failover; see harness/witnesses.py."""
+"""kazoo|c HOSTS PATH SESSION-SECONDS: reports what a client notices of a failover; see harness/witnesses.py."""
 
 import ctypes
 import os
@@ -11,7 +11,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
 BEACON, LOG = "/beacon", f"{sys.argv[3]}/log"
-SESSION_SECONDS = 30
+SESSION_SECONDS = int(sys.argv[4])
 changed = {BEACON: threading.Event(), LOG: threading.Event()}
 
 
@@ -28,7 +28,8 @@ def disconnected() -> None:
 class Kazoo:
     def __init__(self, host: str, lock: str) -> None:
         self.client = KazooClient(host, SESSION_SECONDS, use_ssl=True, ca="ca.pem", certfile="admin.pem",
-                                  keyfile="admin.pem", connection_retry={"max_tries": -1, "max_delay": 0.5})
+                                  keyfile="admin.pem", randomize_hosts=False,
+                                  connection_retry={"max_tries": -1, "max_delay": 0.5})
         self.client.start(SESSION_SECONDS)
         self.client.Lock(lock).acquire()
         self.client.add_listener(lambda state: None if state == "CONNECTED" else disconnected())
@@ -53,6 +54,7 @@ class CClient:
 
     def __init__(self, host: str, lock: str) -> None:
         self.library = ctypes.CDLL("libzookeeper_mt.so.2")
+        self.library.zoo_deterministic_conn_order(1)
         self.library.zookeeper_init.restype = ctypes.c_void_p
         signature = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_int, ctypes.c_int, ctypes.c_char_p)
         self.watcher = signature(self.notified)

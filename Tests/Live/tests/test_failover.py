@@ -1,67 +1,19 @@
 """What stock clients notice of a change of leader, with TLS and the default timeouts."""
 
 import contextlib
-import signal
 import time
 import unittest
 
 from harness import QUICK_JVM, rawclient
 from harness.cshell import needs_cli
 from harness.deployment import DeploymentCase, routes, wait
+from harness.failover import FailoverCase
 from harness.marks import needs_apache_39, needs_curator, needs_kazoo, only_in_full
-from harness.secured import DEFAULT_TIMEOUTS, SecuredCase, reconfigure
 from harness.witnesses import KINDS, Witness
 from peers.recipes import PEER
 
 TIME_LIMIT_SECONDS = 3600
 CAMPAIGN = {"kill": 100, "pause": 30, "blackout": 30, "transfer": 30}
-
-
-class FailoverCase(SecuredCase):
-    """Each fault lasts while its block runs, and yields the members whose process ends."""
-
-    def deploy(self, *settings):
-        self.configure(self.hosts, self.hosts, *DEFAULT_TIMEOUTS, "admin.enableServer=false", *settings)
-        return self.start(*self.hosts)
-
-    def others(self, leader):
-        return [host for host in self.hosts if host is not leader]
-
-    @contextlib.contextmanager
-    def kill(self, leader, number=signal.SIGKILL):
-        leader.process.send_signal(number)
-        leader.process.wait()
-        yield [leader]
-        leader.spawn()
-
-    def terminate(self, leader):
-        return self.kill(leader, signal.SIGTERM)
-
-    @contextlib.contextmanager
-    def pause(self, leader):
-        leader.process.send_signal(signal.SIGSTOP)
-        time.sleep(3)
-        leader.process.send_signal(signal.SIGCONT)
-        yield []
-
-    @contextlib.contextmanager
-    def blackout(self, leader):
-        with self.dropping(routes(leader, self.others(leader))):
-            time.sleep(1)
-        yield []
-
-    @contextlib.contextmanager
-    def transfer(self, leader):
-        self.aviary("ensemble", "transfer", "--server", ",".join(host.hosts for host in self.hosts))
-        self.assertNotEqual("leader", leader.mode())
-        yield []
-
-    @contextlib.contextmanager
-    def reconfiguration(self, leader):
-        epoch, follower = leader.epoch(), self.others(leader)[0]
-        self.assertEqual(rawclient.OK, reconfigure(follower, leader.line.replace(":2888:", ":2889:")))
-        wait(lambda: int(follower.field("Zxid") or "0", 16) >> 32 > epoch, "the next epoch")
-        yield []
 
 
 @needs_kazoo

@@ -1,0 +1,135 @@
+"""Runs one scenario on three new members of one program."""
+
+import contextlib
+import itertools
+import shlex
+import signal
+import ssl
+import time
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+
+from campaigns.compare.observation import Observation
+from campaigns.compare.report import Figures
+from campaigns.large_and_slow.rows import Rows
+from harness import bulk, loads, marks, operations, processors, rawclient
+from harness.cshell import needs_cli
+from harness.deployment import Host, routes, wait
+from harness.failover import FailoverCase
+from harness.process_faults import FROZEN
+
+ONE_WAY_SECONDS = 0.005
+STEADY_SECONDS = 3
+SLOW_SYNC_MILLISECONDS = 500
+FLOOD_WRITES, FLOOD_WINDOW = 50_000, 1000
+HERD_WATCHERS, HERD_NODES = 1000, 1000
+LEAKED_WATCHES, LEAK_MEMORY_LIMIT = 1_000_000, 128 << 20
+LEADER, FOLLOWER = 0, 1
+
+
+@marks.needs_kazoo
+@needs_cli
+class Run(Rows, FailoverCase):
+    def __init__(self, program: str, scenario: str) -> None:
+        super().__init__(is_apache=False, is_quick=True)
+        self.program, self.scenario = program, scenario
+        self.figures: Figures | None = None
+
+    def __str__(self) -> str:
+        return f"{self.scenario}, {self.program}"
+
+    def runTest(self) -> None:
+        with contextlib.ExitStack() as self.cleanup:
+            SCENARIOS[self.scenario](self)
+            if crashed := [host.number for host in self.hosts if host.process.poll() not in (None, -signal.SIGKILL)]:
+                self.fail(f"members {crashed} ended by themselves")
+            self.figures = self.observation.finish(self.new_leader(*self.hosts))
+
+    def choose_programs(self, _: Sequence[str] = ()) -> None:
+        for host in self.hosts:
+            host.template = shlex.join([*host.enter_network, self.program, "server", "{cfg}"])
+            # Release 0.5.0 has no setting for its loops, and crashes with several of them on a wildcard address.
+            loops = processors.for_client_loops()
+            preload = f"{host.environment['LD_PRELOAD']}:{loops['LD_PRELOAD']}"
+            host.environment = host.environment | loops | {"LD_PRELOAD": preload}
+            host.line = host.line.replace(";", f";{host.ip}:")
+            self.generated[host].append(f"secureClientPortAddress={host.ip}")
+
+    def deploy(self, *settings: str, properties: Sequence[str] = ()) -> list[Host]:
+        self.cleanup.enter_context(self.delaying(itertools.permutations(self.hosts, 2), ONE_WAY_SECONDS))
+        hosts: list[Host] = super().deploy(*settings, properties=properties)
+        self.credentials = self.folder / "orders/clients/admin"
+        self.observation = Observation(hosts, self.credentials, self.cleanup)
+        return hosts
+
+    def survive(self, fault: str, role: int = LEADER) -> None:
+        victim = self.deploy()[role]
+        with getattr(self, fault)(victim):
+            self.observation.wait_for_clients(self.others(victim)[0])
+        self.serving()
+
+    @contextlib.contextmanager
+    def partition(self, host: Host) -> Iterator[None]:
+        with self.dropping(routes(host, self.others(host))):
+            yield
+
+    @contextlib.contextmanager
+    def slow_disk(self, host: Host, milliseconds: int = SLOW_SYNC_MILLISECONDS) -> Iterator[None]:
+        host.disk.become(sync_milliseconds=milliseconds)
+        time.sleep(STEADY_SECONDS)
+        yield
+        host.disk.become()
+
+    @contextlib.contextmanager
+    def frozen_disk(self, host: Host) -> Iterator[None]:
+        with self.slow_disk(host, FROZEN):
+            wait(lambda: not host.mode(), "that the member stops serving")
+            yield
+
+    def steady(self) -> None:
+        self.deploy()
+        time.sleep(STEADY_SECONDS)
+
+    def flood(self) -> None:
+        loads.send_all(self.deploy()[FOLLOWER], [operations.set_data("/", bytes(100))] * FLOOD_WRITES, FLOOD_WINDOW)
+
+    def herd(self) -> None:
+        bulk.allow_many_connections()
+        leader = self.deploy("maxClientCnxns=0")[LEADER]
+        context = ssl.create_default_context(cafile=self.credentials / "ca.pem")
+        context.load_cert_chain(self.credentials / "admin.pem")
+        owner = loads.connect(leader)
+        self.addCleanup(owner.abandon)
+        nodes = [operations.create(f"/herd/{number}", flags=rawclient.EPHEMERAL) for number in range(HERD_NODES)]
+        bulk.complete(owner, [operations.create("/herd"), operations.multi(nodes)])
+
+        def watch(_: int) -> None:
+            watcher = rawclient.RawClient((leader.ip, 2281), timeout_milliseconds=40_000, tls=context)
+            self.addCleanup(watcher.abandon)
+            bulk.complete(watcher, [operations.add_watch("/herd")])
+
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(watch, range(HERD_WATCHERS)))
+        owner.send(rawclient.CLOSE_SESSION)
+        time.sleep(STEADY_SECONDS)
+
+    def watch_leak(self) -> None:
+        client = loads.connect(self.deploy(f"memoryLimit={LEAK_MEMORY_LIMIT}")[FOLLOWER])
+        # The member may disconnect this client.
+        with contextlib.suppress(ConnectionError):
+            list(bulk.errors(client, bulk.leaked_watches(LEAKED_WATCHES)))
+        time.sleep(STEADY_SECONDS)
+        client.abandon()
+
+
+LEADER_FAULTS = ("kill", "terminate", "pause", "blackout", "transfer", "reconfiguration", "partition", "slow_disk",
+                 "frozen_disk")
+FOLLOWER_FAULTS = ("terminate", "partition", "slow_disk")
+LOADS = ("steady", "flood", "herd", "watch_leak", "one_megabyte", "twelve_megabytes", "missed_writes",
+         "death_during_a_snapshot", "bulk_load", "writes_during_a_join")
+SCENARIOS: dict[str, Callable[[Run], object]] = {
+    **{f"leader_{fault}": partial(Run.survive, fault=fault) for fault in LEADER_FAULTS},
+    **{f"follower_{fault}": partial(Run.survive, fault=fault, role=FOLLOWER) for fault in FOLLOWER_FAULTS},
+    **{name: getattr(Run, name) for name in LOADS},
+}
