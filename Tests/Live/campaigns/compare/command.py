@@ -8,6 +8,7 @@ The table has the medians of the rounds, as earlier → this build. The wait is 
 one client. Lost sessions are those of the worst round. Memory is the largest member's anonymous resident memory.
 
 The exit status is 1 if a figure got worse, or a run did not finish. Use an idle machine.
+AVIARY_BIN names another directory than .build/release for this build.
 
 examples:
   Scripts/campaign compare /usr/bin/aviary
@@ -17,7 +18,10 @@ examples:
 import argparse
 import json
 import os
+import pathlib
+import re
 import shutil
+import subprocess
 import sys
 import textwrap
 import unittest
@@ -30,10 +34,19 @@ from campaigns.compare.scenarios import SCENARIOS, Run
 RUN_SECONDS = 300
 
 
+def version(path: str) -> str:
+    """Empty if this is not Aviary."""
+    try:
+        run = subprocess.run([path, "--version"], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+    except (OSError, subprocess.TimeoutExpired):
+        return ""
+    return run.stdout.strip() if re.match(r"(aviary )?\d+\.\d+\.\d+", run.stdout) else ""
+
+
 def program(name: str) -> str:
-    if path := shutil.which(name):
+    if (path := shutil.which(name)) and version(path):
         return os.path.abspath(path)
-    raise argparse.ArgumentTypeError(f"{name} is not a program")
+    raise argparse.ArgumentTypeError(f"{name} is not Aviary's program")
 
 
 def parse() -> argparse.Namespace:
@@ -42,10 +55,12 @@ def parse() -> argparse.Namespace:
     parser.add_argument("earlier", type=program, metavar="PROGRAM", help="the `aviary` of an earlier release")
     parser.add_argument("scenarios", nargs="*", default=[], metavar="SCENARIO", help="only these scenarios")
     parser.add_argument("--rounds", type=int, default=3, help="runs of each scenario on each program (3)")
-    parser.add_argument("--json", type=argparse.FileType("w"), metavar="FILE", help="write every round's figures")
+    parser.add_argument("--json", type=pathlib.Path, metavar="FILE", help="write every round's figures")
     options = parser.parse_intermixed_args()
     if unknown := set(options.scenarios) - set(SCENARIOS):
         parser.error(f"there is no scenario named {', '.join(sorted(unknown))}")
+    if options.json and (options.json.is_dir() or not os.access(options.json.parent, os.W_OK)):
+        parser.error(f"cannot write {options.json}")
     if options.rounds < 1:
         parser.error("--rounds must be at least 1")
     if not shutil.which(harness.BIN / "aviary"):
@@ -64,9 +79,11 @@ def main() -> None:
     passed = cases.run(unittest.TestSuite(suite), RUN_SECONDS)
     comparisons = [report.Comparison(name, *([run.figures for run in rounds] for rounds in sides.values()))
                    for name, sides in runs.items()]
+    for side, path in programs.items():
+        print(f"{side}: {path}, {version(path)}")
     print(report.table(comparisons))
     if options.json:
-        with options.json as file:
+        with options.json.open("w") as file:
             json.dump({name: {side: [run.figures and run.figures._asdict() for run in rounds]
                               for side, rounds in sides.items()} for name, sides in runs.items()}, file, indent=1)
     sys.exit(0 if passed and not any(each.finding() for each in comparisons) else 1)
