@@ -118,7 +118,7 @@ let package = Package(
         .default(enabledTraits: ["CommandLine", "TLS"]),
         .trait(
             name: "CommandLine",
-            description: "What the command line needs. Who uses only the libraries can do without."),
+            description: "What the command line needs. The libraries work without it."),
         .trait(
             name: "TLS",
             description: "AviaryClient can encrypt its connections. Takes minutes to build."),
@@ -243,14 +243,14 @@ let package = Package(
         .executableTarget(
             name: "RecipeService", dependencies: ["AviaryRecipes"],
             path: "Tests/RecipeService", swiftSettings: relaxed + unoptimized),
-        // Recipes in a simulated world. Linked with what stands in for clocks and threads, so it is
-        // nobody else's.
+        // Recipes in a simulated world. Linked with what stands in for clocks and threads, so it needs
+        // a program of its own.
         .executableTarget(
             name: "RecipeSimulation",
             dependencies: [
                 "AviaryRecipes", "AviarySimulation", "CSeededProcess", nioCore, nioEmbedded,
             ], path: "Tests/RecipeSimulation", swiftSettings: relaxed),
-        // Linked with the counter of allocations, so it is nobody else's.
+        // Linked with the counter of allocations, so it needs a program of its own.
         .executableTarget(
             name: "MicroBenchmarks",
             dependencies: ["AviaryStorage", "CAllocationCounter", arguments, nioCore],
