@@ -280,7 +280,7 @@ groups:
           finding: overload
           summary: "{{ $labels.instance }} cannot keep up: {{ $value }} requests wait."
           description: >-
-            Check its fsync times, then find the busiest clients with the command cons.
+            Check its fsync times, then find the busiest clients with aviary top (on Apache, with cons).
 
       - alert: ZooKeeperConnectionsRefused
         expr: increase(connection_rejected[5m]) > 0
