@@ -2,8 +2,6 @@ import AviaryWire
 import TestSupport
 import Testing
 
-import struct AviaryCore.SeededRandom
-
 @testable import Zab
 
 /// Elections among several servers, whichever way their messages come.

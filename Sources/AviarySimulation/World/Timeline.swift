@@ -1,4 +1,3 @@
-package import AviaryCore
 package import AviaryWire
 
 /// A simulation's clock, event queue and seeded random numbers.
