@@ -101,7 +101,7 @@ class Page(unittest.TestCase):
         for unit in set(UNITS) - {'headline'}:
             self.assertTrue(f'<!-- bench:{unit} ' in text or f'## {unit}\n' in appendix, unit)
         pictures += [f'benchmarks/{name}' for name in re.findall(r'!\[.*?\]\((.*?)\)', appendix)]
-        self.assertEqual(17, len(pictures))
+        self.assertEqual(18, len(pictures))
         for picture in pictures:
             xml.dom.minidom.parse(os.path.join(self.out, picture))
 
@@ -154,6 +154,15 @@ class Page(unittest.TestCase):
         self.assertIn('| pipelined gets per second, one server | 14 (7–21) | 14 (7–21) | 1 | 3 of 1 s |', text)
         self.assertIn('get without TLS, µs | - | 5 | - |', text)
         self.assertIn('is killed, ms | not measured |', text)
+
+    def test_the_summary_plot_inverts_costs_and_not_rates(self):
+        measured = document('headline')
+        measured['results']['workloads-ensemble'] = {'set': {'aviary': [row(8.0)], 'apache': [row(2.0)]}}
+        with unittest.mock.patch.object(rows, 'plot') as plot:
+            overview.picture(measured, pages.Plots())
+        marks = plot.call_args.args[2]
+        self.assertEqual({'aviary': [4]}, marks['pipelined sets per second, three servers'])
+        self.assertEqual({'aviary': [0.25]}, marks['CPU per pipelined set, three servers'])
 
     def test_the_page_has_no_dates_and_no_earlier_release(self):
         with open(os.path.join(DOCS, 'benchmarks.md')) as f:

@@ -92,7 +92,9 @@ def write(out, docs):
     measured = [d for d in documents.values() if d]
     appendix += ['## runs', machine.runs(measured)]
     text = replace(text, 'machine', machine.part(measured))
-    note = machine.warning(documents['headline']) if documents['headline'] else overview.FROM_SECTIONS
+    note = overview.FROM_SECTIONS
+    if headline := documents['headline']:
+        note = f'{overview.picture(headline, plots)}\n\n{machine.warning(headline)}'
     text = replace(text, 'summary', f'{overview.part(documents)}\n\n{note}')
     os.makedirs(plots.directory, exist_ok=True)
     with open(os.path.join(out, APPENDIX), 'w') as f:
