@@ -1,5 +1,4 @@
 import AviaryCore
-import AviaryWire
 
 /// The load during one period, in bounded memory.
 struct LoadPeriod: Sendable {

@@ -1,6 +1,5 @@
 import AviaryConfiguration
 import AviaryCore
-import AviaryWire
 import Foundation
 import TestSupport
 import Testing

@@ -1,4 +1,3 @@
-import AviaryWire
 import TestSupport
 import Testing
 

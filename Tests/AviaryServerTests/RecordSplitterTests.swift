@@ -1,5 +1,4 @@
 import AviaryCore
-import AviaryWire
 import NIOCore
 import TestSupport
 import Testing

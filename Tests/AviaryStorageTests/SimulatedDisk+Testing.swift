@@ -1,5 +1,4 @@
 import AviaryCore
-import AviaryWire
 
 @testable import AviarySimulation
 

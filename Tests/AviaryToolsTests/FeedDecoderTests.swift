@@ -1,6 +1,5 @@
 import AviaryCore
 import AviaryStorage
-import AviaryWire
 import NIOCore
 import TestSupport
 import Testing

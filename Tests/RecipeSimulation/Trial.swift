@@ -2,7 +2,6 @@ import AviaryClient
 import AviaryCore
 import AviaryRecipes
 import AviarySimulation
-import AviaryWire
 import NIOCore
 
 /// One run of a recipe: members work below one node, while the ensemble and the network fail.

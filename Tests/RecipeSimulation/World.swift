@@ -1,5 +1,4 @@
 import AviarySimulation
-import AviaryWire
 import CSeededProcess
 
 /// Runs all tasks and event loops of this process on one thread, in an order that a seed decides, and in

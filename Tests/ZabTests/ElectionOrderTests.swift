@@ -2,6 +2,8 @@ import AviaryWire
 import TestSupport
 import Testing
 
+import struct AviaryCore.SeededRandom
+
 @testable import Zab
 
 /// Elections among several servers, whichever way their messages come.

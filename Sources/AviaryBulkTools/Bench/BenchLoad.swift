@@ -1,6 +1,5 @@
 import AviaryClient
 import AviaryCore
-import AviaryWire
 import Synchronization
 
 /// Generates load until the time is up.

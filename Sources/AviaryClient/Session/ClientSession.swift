@@ -29,7 +29,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
 
     var settings: SessionSettings
     let decoder: FrameDecoder
-    var random: SeededRandom
+    var random: SeededGenerator
     var hosts: HostList
 
     var phase = Phase.idle
@@ -114,7 +114,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
         let configuration = settings.configuration
         decoder = FrameDecoder(
             maximumLength: min(configuration.maximumFrameBytes, Int(Int32.max)))
-        random = SeededRandom(seed: seed)
+        random = SeededGenerator(seed: seed)
         hosts = HostList(
             settings.servers.hosts, configuration.backoff,
             shuffled: configuration.shufflesServers, using: &random)

@@ -1,4 +1,3 @@
-package import AviaryWire
 package import NIOCore
 
 /// The servers in connection order, with their last failures and the backoff between attempts.
@@ -38,7 +37,7 @@ package struct HostList: Sendable {
 
     package init(
         _ hosts: [Host], _ backoff: Backoff, shuffled: Bool,
-        using random: inout SeededRandom
+        using random: inout SeededGenerator
     ) {
         precondition(!hosts.isEmpty, "there is a server to connect to")
         entries = (shuffled ? hosts.shuffled(using: &random) : hosts).map { Entry(host: $0) }
@@ -76,7 +75,7 @@ package struct HostList: Sendable {
     /// Records the current host's resolved addresses and picks one.
     ///
     /// - Returns: the index of an address that has not been tried in this rotation.
-    mutating func choose(among addresses: [String], using random: inout SeededRandom) -> Int {
+    mutating func choose(among addresses: [String], using random: inout SeededGenerator) -> Int {
         precondition(!addresses.isEmpty, "a name that was found has an address")
         var entry = entries[currentIndex]
         entry.targets = addresses.map { address in
@@ -128,7 +127,7 @@ package struct HostList: Sendable {
     /// The delay before the next attempt. It is zero if the connection was refused and the name has
     /// an untried address, as when localhost resolves to two addresses. Otherwise it is up to
     /// `initial` in the first round, and then 50% to 100% of a limit that doubles each round.
-    package func pause(using random: inout SeededRandom) -> TimeAmount {
+    package func pause(using random: inout SeededGenerator) -> TimeAmount {
         let round = round
         let tried = entries[currentIndex].targets
         let isRefused = failures > 0 && tried.contains { $0.failure == .refused }

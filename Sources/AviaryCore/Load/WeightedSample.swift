@@ -1,5 +1,3 @@
-package import AviaryWire
-
 /// A sample whose counts also stand for the similar requests that were not sampled.
 package protocol WeightedSample {
     var counts: LoadCounts { get set }

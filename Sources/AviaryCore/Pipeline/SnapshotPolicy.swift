@@ -1,5 +1,3 @@
-import AviaryWire
-
 /// Decides when a snapshot is due: after a random number of transactions between half of
 /// `snapCount` and all of it, so that the servers of an ensemble do not all write snapshots at
 /// once.

@@ -1,5 +1,3 @@
-import AviaryWire
-
 /// Limits the handshake rate, so that a reconnect storm cannot overwhelm a server: a token bucket,
 /// preceded by random drops whose probability rises while the bucket is empty (BLUE).
 ///

@@ -1,4 +1,4 @@
-package import AviaryWire
+package import AviaryCore
 
 /// A simulation's clock, event queue and seeded random numbers.
 package final class Timeline {

@@ -2,7 +2,6 @@ import AviaryClient
 import AviaryCore
 import AviaryRecipes
 import AviaryTesting
-import AviaryWire
 import Foundation
 import TestSupport
 import Testing

@@ -1,5 +1,4 @@
 import AviaryCore
-import AviaryWire
 
 /// Changes inputs at random, as follows from a seed. What a fuzzer that watches coverage does better
 /// but not everywhere is there to do.

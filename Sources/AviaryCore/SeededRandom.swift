@@ -1,4 +1,4 @@
-/// A seeded generator (xorshift64*) for values that must differ between processes but be reproducible
+/// A seeded generator (xorshift64*) for values that must differ between servers but be reproducible
 /// in tests. Not cryptographically secure.
 package struct SeededRandom: RandomNumberGenerator, Sendable {
     private var state: UInt64
@@ -18,5 +18,5 @@ package struct SeededRandom: RandomNumberGenerator, Sendable {
     package mutating func below(_ limit: Int) -> Int { Int(next() >> 33) % limit }
 
     /// A random number from 0 up to, but excluding, 1.
-    package mutating func fraction() -> Double { Double(next() >> 11) * 0x1p-53 }
+    mutating func fraction() -> Double { Double(next() >> 11) * 0x1p-53 }
 }
