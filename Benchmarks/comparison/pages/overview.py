@@ -21,10 +21,7 @@ class Figure(NamedTuple):
     pick: Pick
     is_timed: bool = True
     generator: str = ZKLOAD
-
-    @property
-    def is_rate(self) -> bool:
-        return "per second" in self.title
+    is_rate: bool = False
 
 
 def rounds_at(*path: str, key: str) -> Pick:
@@ -41,12 +38,13 @@ def million_nodes(found: Any) -> dict[str, list[float | None]]:
 
 
 FIGURES = (
-    Figure("pipelined gets per second, one server", "workloads-single", rounds_at("get", key="ops_per_s")),
+    Figure("pipelined gets per second, one server", "workloads-single", rounds_at("get", key="ops_per_s"), is_rate=True),
     Figure("gets per second, 64 clients that send one at a time, one server", "workloads-single",
-           rounds_at("get-1by1", key="ops_per_s")),
-    Figure("pipelined sets per second, three servers", "workloads-ensemble", rounds_at("set", key="ops_per_s")),
+           rounds_at("get-1by1", key="ops_per_s"), is_rate=True),
+    Figure("pipelined sets per second, three servers", "workloads-ensemble", rounds_at("set", key="ops_per_s"),
+           is_rate=True),
     Figure("sets per second, 64 clients that send one at a time, three servers", "workloads-ensemble",
-           rounds_at("set-1by1", key="ops_per_s")),
+           rounds_at("set-1by1", key="ops_per_s"), is_rate=True),
     Figure("median latency of a single client's set, three servers, µs", "workloads-ensemble",
            rounds_at("set-latency", key="p50_us")),
     Figure("CPU per pipelined set, three servers, µs", "workloads-ensemble", rounds_at("set", key="cpu_us_per_op")),

@@ -16,14 +16,13 @@ examples:
 """
 
 import argparse
-import os
 import shlex
 import shutil
 import sys
 import unittest
 
 import harness
-from campaigns import cases
+from campaigns import cases, earlier_release
 from harness import ensembles
 from harness.ensembles import AVIARY
 from harness.replacement import ReplacementCase
@@ -45,20 +44,17 @@ class Upgrade(ReplacementCase):
 def main():
     runs = [name.removeprefix("test_") for name in vars(Upgrade) if name.startswith("test_")]
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("earlier", metavar="PROGRAM", help="the `aviary` of an earlier release")
+    earlier_release.add_argument(parser)
     parser.add_argument("runs", nargs="*", metavar="RUN", help="only these runs")
     options = parser.parse_args()
     if unknown := set(options.runs) - set(runs):
         parser.error(f"there is no run named {', '.join(sorted(unknown))}")
-    earlier = shutil.which(options.earlier)
-    if earlier is None:
-        parser.error(f"{options.earlier} is not a program")
     current = harness.command_line(harness.server_template(), "{cfg}")[0]
     if shutil.which(current) is None:
         parser.error(f"there is no {current}; build it with Scripts/build")
     if not harness.optional("kazoo"):
         parser.error("the clients need the Python package kazoo: Tests/Live/run --only-install")
-    ensembles.COMMANDS[EARLIER] = f"{shlex.quote(os.path.abspath(earlier))} server {{cfg}}"
+    ensembles.COMMANDS[EARLIER] = f"{shlex.quote(options.earlier)} server {{cfg}}"
     loader = unittest.TestLoader()
     loader.testNamePatterns = [f"*{name}*" for name in options.runs] or None
     sys.exit(0 if cases.run(loader.loadTestsFromModule(sys.modules[__name__]), seconds=600) else 1)

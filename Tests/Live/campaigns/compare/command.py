@@ -19,40 +19,23 @@ import argparse
 import json
 import os
 import pathlib
-import re
 import shutil
-import subprocess
 import sys
 import textwrap
 import unittest
 
 import harness
-from campaigns import cases
+from campaigns import cases, earlier_release
 from campaigns.compare import report
 from campaigns.compare.scenarios import SCENARIOS, Run
 
 RUN_SECONDS = 300
 
 
-def version(path: str) -> str:
-    """Empty if this is not Aviary."""
-    try:
-        run = subprocess.run([path, "--version"], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
-    except (OSError, subprocess.TimeoutExpired):
-        return ""
-    return run.stdout.strip() if re.match(r"(aviary )?\d+\.\d+\.\d+", run.stdout) else ""
-
-
-def program(name: str) -> str:
-    if (path := shutil.which(name)) and version(path):
-        return os.path.abspath(path)
-    raise argparse.ArgumentTypeError(f"{name} is not Aviary's program")
-
-
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, epilog=textwrap.fill(f"scenarios: {', '.join(SCENARIOS)}"),
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("earlier", type=program, metavar="PROGRAM", help="the `aviary` of an earlier release")
+    earlier_release.add_argument(parser)
     parser.add_argument("scenarios", nargs="*", default=[], metavar="SCENARIO", help="only these scenarios")
     parser.add_argument("--rounds", type=int, default=3, help="runs of each scenario on each program (3)")
     parser.add_argument("--json", type=pathlib.Path, metavar="FILE", help="write every round's figures")
@@ -80,7 +63,7 @@ def main() -> None:
     comparisons = [report.Comparison(name, *([run.figures for run in rounds] for rounds in sides.values()))
                    for name, sides in runs.items()]
     for side, path in programs.items():
-        print(f"{side}: {path}, {version(path)}")
+        print(f"{side}: {path}, {earlier_release.version(path)}")
     print(report.table(comparisons))
     if options.json:
         with options.json.open("w") as file:
