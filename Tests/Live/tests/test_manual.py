@@ -27,6 +27,14 @@ class Runbooks(unittest.TestCase):
         for alert, ((page, anchor),) in linked.items():
             self.assertIn(anchor, manual.anchors(harness.ROOT / "docs" / page), alert)
 
+    def test_the_table_quotes_every_warning_and_error_with_a_fixed_beginning(self):
+        quoted = re.findall(r"`([^`]+)`", manual.section("operate.md", "Emergencies"))
+        call = r'(?:logger\.|  )(?:warning|error)\(\s*(?:"""\s*|")([a-z]+ [^"]+)'
+        messages = [re.sub(r"\\\n *", "", found) for file in (harness.ROOT / "Sources/AviaryServer").rglob("*.swift")
+                    for found in re.findall(call, file.read_text())]
+        self.assertGreater(len(messages), 30)
+        self.assertEqual([], [each for each in messages if not any(words in each for words in quoted)])
+
     def test_the_sections_that_messages_cite_exist(self):
         cited = {found for file in (harness.ROOT / "Sources").rglob("*.swift")
                  for found in re.findall(r'"([A-Z][\w\' ]+)\\?" in (?:docs/)?([a-z-]+\.md)', file.read_text())}

@@ -88,7 +88,7 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          runbook_url: docs/kubernetes.md#scale
+          runbook_url: docs/operate.md#pods-and-voters-differ
           summary: "{{ $labels.job }} has {{ $value }} voters, but another number of pods: it may survive no failure."
           description: >-
             Scale with the value replicaCount, not with kubectl scale, and start the pods that are pending. The log of
@@ -112,7 +112,7 @@ groups:
         expr: changes(process_start_time_seconds{job=~"zookeeper.*"}[1h]) > 3
         labels: {severity: warning}
         annotations:
-          runbook_url: docs/crashes.md#after-a-crash
+          runbook_url: docs/operate.md#a-restart-loop
           summary: "{{ $labels.instance }} has restarted {{ $value }} times within an hour."
           description: >-
             See its log, and the kernel's log for the OOM killer.
@@ -169,7 +169,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          runbook_url: docs/operate.md#a-slow-disk
+          runbook_url: docs/operate.md#an-unwritable-data-directory
           finding: stalled-writes
           summary: "{{ $labels.instance }} cannot write to its dataDir, and will drop out at the next election."
           description: >-
@@ -331,7 +331,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          runbook_url: docs/security.md#renew
+          runbook_url: docs/operate.md#new-certificates-are-refused
           summary: "{{ $labels.instance }} has refused its changed certificates, and uses the old ones."
           description: >-
             The server's log says why. Fix the files before a restart, which would load them.
