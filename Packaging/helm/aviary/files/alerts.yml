@@ -127,7 +127,8 @@ groups:
           finding: trees-differ
           summary: "{{ $labels.instance }} finds that its tree differs from its leader's."
           description: >-
-            While all other members serve, stop it, set its data aside, and start it empty: it copies the leader's.
+            If several members report this, set no data aside: the leader's tree may be the wrong one. Otherwise, while all
+            other members serve, stop it, set its data aside, and start it empty: it copies the leader's.
 
       - alert: AviaryPossibleDataLoss
         expr: aviary_possible_data_loss == 1
