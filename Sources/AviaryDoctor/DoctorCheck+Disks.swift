@@ -180,7 +180,8 @@ extension DoctorCheck {
         return .all(
             facts.serving.compactMap { member in
                 let advice =
-                    "Stop it, set its data aside, and start it empty: it copies the leader's."
+                    "If several members differ, set no data aside: the leader's tree may be the wrong one. "
+                    + "Otherwise, while all other members serve, stop it, set its data aside, and start it empty."
                 if let reference,
                     let zxid = difference(member.now.digests ?? [:], reference.now.digests ?? [:])
                 {

@@ -451,6 +451,14 @@ struct DoctorTests {
         #expect(diagnosis.skipped.map(\.remedy) == ["restore quorum first"])
     }
 
+    @Test func `the advice does not replace good trees by a leader's wrong one`() throws {
+        var facts = Self.healthy
+        let leader = try #require(facts.members.firstIndex { $0.now.mode == .leader })
+        facts.members[leader].now.digests = ["80": "124"]
+        let advice = Self.findings(facts).map(\.advice)
+        #expect(advice.map { $0.contains("set no data aside") } == [true, true])
+    }
+
     @Test func `the advice for a large answer covers a multiRead`() {
         var facts = Self.healthy
         facts.members[0].now.values?["max_client_response_size"] = "20000000"
