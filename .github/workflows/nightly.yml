@@ -38,6 +38,11 @@ jobs:
               Scripts/sanitize thread
           - name: newest-dependencies
             run: Scripts/test --all --newest
+          - name: swift-run
+            run: |
+              swift run -c release aviary server &
+              until .build/release/aviary status > /dev/null 2>&1; do kill -0 $!; sleep 10; done
+              kill $!
     container:
       image: swift:6.3-bookworm
       # The live tests create network namespaces, and leave orphans for an init process to reap.
