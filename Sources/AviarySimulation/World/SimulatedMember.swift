@@ -187,6 +187,8 @@ final class LiveServer {
     var lastRevalidation: [SessionID: Int64] = [:]
     var leadsSince: Int64 = 0
     var roleSince: Int64 = 0
+    /// When this server last stepped down as the leader.
+    var ledUntil = Int64.min
     /// Whether this server has sent or received a leader's epoch since its role last changed.
     var hasMetLeader = false
     /// Sessions from earlier epochs whose clients have not connected to this leader or its

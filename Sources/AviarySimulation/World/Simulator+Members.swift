@@ -203,6 +203,7 @@ extension Simulator {
         let role = server.core.role
         if role != before {
             (server.touched, server.roleSince, server.hasMetLeader) = ([], now, false)
+            if before == .leading { server.ledUntil = now }
             note("\(member.id) is \(role), was \(before); its tree is at \(server.last)")
         }
         server.core.checkProtocolInvariants()
