@@ -38,7 +38,8 @@ def million_nodes(found: Any) -> dict[str, list[float | None]]:
 
 
 FIGURES = (
-    Figure("pipelined gets per second, one server", "workloads-single", rounds_at("get", key="ops_per_s"), is_rate=True),
+    Figure("pipelined gets per second, one server", "workloads-single", rounds_at("get", key="ops_per_s"),
+           is_rate=True),
     Figure("gets per second, 64 clients that send one at a time, one server", "workloads-single",
            rounds_at("get-1by1", key="ops_per_s"), is_rate=True),
     Figure("pipelined sets per second, three servers", "workloads-ensemble", rounds_at("set", key="ops_per_s"),
