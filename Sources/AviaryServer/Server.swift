@@ -223,7 +223,7 @@ package struct Server: Sendable {
         await driver.part()
         do {
             // The disk threads report to the event loops, so they must stop first.
-            try await disk.stop(committed: driver.enter { core, _, _ in core.commitPoint })
+            try await disk.stop(driver)
             try await driver.shutDownLoops()
         } catch {
             logger.debug("stopping threads failed", metadata: ["error": "\(error)"])

@@ -117,10 +117,15 @@ final class ServerDriver: Sendable {
         }
     }
 
-    /// Stops timers and the log thread's work; the files on disk are left unchanged.
+    /// Stops timers, and gives the log thread no further work. It finishes what is already queued.
     func stop() {
         state.withLock { $0.isStopped = true }
         diskQueue.withLock { $0.isStopped = true }
+    }
+
+    /// The commit point, once the core has seen all that the log thread has reported so far.
+    func settledCommitPoint() async throws -> Zxid? {
+        try await mainLoop.submit { self.enter { core, _, _ in core.commitPoint } }.get()
     }
 
     func shutDownLoops() async throws {
@@ -295,7 +300,7 @@ final class ServerDriver: Sendable {
     func takeDiskOrders() -> ([[StepEffects.Disk]], since: Int64)? {
         diskQueue.withLock { queue in
             queue.byteCounts = (queued: 0, taken: queue.byteCounts.queued)
-            if queue.orders.isEmpty || queue.isStopped {
+            if queue.orders.isEmpty {
                 queue.isThreadBusy = false
                 return nil
             }
@@ -520,6 +525,7 @@ final class ServerDriver: Sendable {
             for case .append(let proposal) in orders { byteCount += proposal.bytes.readableBytes }
         }
         return diskQueue.withLock { queue in
+            if queue.isStopped { return false }
             queue.byteCounts.queued += byteCount
             if queue.orders.isEmpty { queue.since = Clock.now.monotonicMilliseconds }
             queue.orders.append(orders)

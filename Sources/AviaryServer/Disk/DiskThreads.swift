@@ -91,14 +91,16 @@ final class DiskThreads: Sendable {
     func cancelSnapshots() { cancellations.add(1, ordering: .sequentiallyConsistent) }
 
     /// Stops the threads after pending log writes have finished, and unlocks the directories.
-    func stop(committed: Zxid?) async throws {
+    func stop(_ driver: ServerDriver) async throws {
         defer { locks.withLock { $0 = nil } }
+        // A shutdown cancels work that has not begun. That may include writes which a quorum has committed.
+        await withCheckedContinuation { done in logThread.submit { _ in done.resume() } }
         try await logThread.shutdownGracefully()
         cancelSnapshots()
         try await noteThread.shutdownGracefully()
         try await historyThread.shutdownGracefully()
         try await snapshotThread.shutdownGracefully()
-        if let committed { recordAtStop(committed) }
+        if let committed = try await driver.settledCommitPoint() { recordAtStop(committed) }
     }
 
     /// Wakes the idle log thread to execute the driver's pending operations.

@@ -140,6 +140,8 @@ class AllDamaged(SecuredCase):
 
     def test_logs_lost_after_an_orderly_stop_are_detected_even_right_after_a_write(self):
         leader, *_ = self.found()
+        # The followers commit the write while it still waits behind the session for the leader's disk.
+        leader.disk.become(sync_milliseconds=300)
         reply = leader.client().create("/kept")
         for host in self.hosts:
             host.process.terminate()
