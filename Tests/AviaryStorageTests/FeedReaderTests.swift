@@ -90,17 +90,20 @@ struct FeedReaderTests {
         for count in 0..<20 { #expect(member.refusal(of: member.cursor(after: count)) == .expired) }
     }
 
-    @Test func `a snapshot before a gap in the log does not judge a cursor`() throws {
+    @Test(arguments: [[0, 10], [10]], [true, false])
+    func `a snapshot or an entry before a gap in the log does not judge a cursor`(
+        lostLogs: [Int], hasLaterSnapshot: Bool
+    ) throws {
         let zxid = Zxid(epoch: 2).next
         let header = TxnHeader(session: .none, cxid: 0, zxid: zxid, time: 0, type: .error)
         let next = TxnHeader(session: .none, cxid: 0, zxid: zxid.next, time: 0, type: .error)
         let failures = [header, next].map { LogEntry(header: $0, txn: .error(-101), digest: nil) }
         var member = try StoredHistory(Array(entries[..<20]) + failures, every: 10)
         var files = member.files
-        try files.remove(FileNames.snapshot(entries[19].header.zxid))
-        for index in [0, 10] { try files.remove(FileNames.log(entries[index].header.zxid)) }
+        if !hasLaterSnapshot { try files.remove(FileNames.snapshot(entries[19].header.zxid)) }
+        for index in lostLogs { try files.remove(FileNames.log(entries[index].header.zxid)) }
         member.lineage.append(Lineage.Epoch(number: 2, nonce: 7, base: entries[19].header.zxid))
-        #expect(member.refusal(of: member.cursor(after: 21)) == .expired)
+        #expect(member.refusal(of: member.cursor(after: 21)) == (hasLaterSnapshot ? nil : .expired))
     }
 
     @Test(arguments: [true, false])

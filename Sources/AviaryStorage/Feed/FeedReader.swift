@@ -123,7 +123,7 @@ package struct FeedReader: Sendable {
         let history = source.history?.value ?? 0
         for logged in batch.entries {
             if logged.zxid <= cursor.zxid {
-                anchor = (logged.zxid, try digest(at: batch.digestSource, source, snapshots))
+                anchor = (logged.zxid, try digest(in: batch, source, snapshots))
                 continue
             }
             let entry = try decode(logged.payload)
@@ -162,10 +162,17 @@ package struct FeedReader: Sendable {
 
     /// The tree's digest at the anchor; nil if it was not recorded, or an earlier batch has checked it.
     private func digest<Files: FileSystem & ~Copyable>(
-        at place: LogHistory.DigestSource?, _ source: FeedSource, _ snapshots: borrowing Files
+        in batch: LogHistory.Batch, _ source: FeedSource, _ snapshots: borrowing Files
     ) throws(FeedError) -> UInt64? {
+        var (place, logged) = (batch.digestSource, UInt64?.none)
+        if case .entry(let payload) = place { logged = try decode(payload).treeDigest }
+        // Nothing before a gap tells the digest after it.
+        for (last, next) in batch.epochChanges {
+            if try follows(next, (last, logged), source, snapshots) { continue }
+            (place, logged) = (.before(next), nil)
+        }
         switch place {
-        case .entry(let payload): return try decode(payload).treeDigest
+        case .entry: return logged
         case .before(let first) where position == nil:
             guard let snapshot = try Self.snapshots(in: snapshots, .zero...cursor.zxid).last else {
                 throw expired

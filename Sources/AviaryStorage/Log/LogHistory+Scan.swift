@@ -126,14 +126,9 @@ extension LogHistory {
                 isBroken = true
                 return
             }
-            let isContiguous = reached.map(zxid.follows) ?? false
-            reached = zxid
+            let previous = exchange(&reached, with: zxid)
             if zxid <= first {
-                if !Self.isFailedWrite(payload) {
-                    batch.digestSource = .entry(payload)
-                } else if !isContiguous {
-                    batch.digestSource = .before(zxid)
-                }
+                trackDigest(of: payload, at: zxid, after: previous)
                 batch.entries.removeAll(keepingCapacity: true)
                 skippedBytes += exchange(&byteCounts.first, with: payload.readableBytes)
             }
@@ -145,6 +140,18 @@ extension LogHistory {
             }
             if zxid > first { byteCounts.rest += payload.readableBytes }
             isBroken = zxid >= first && byteCounts.first + byteCounts.rest > limitBytes ?? .max
+        }
+
+        private mutating func trackDigest(
+            of payload: ByteBuffer, at zxid: Zxid, after previous: Zxid?
+        ) {
+            let hasFailed = Self.isFailedWrite(payload)
+            if hasFailed, let previous, zxid.follows(previous) {
+                if zxid.epoch != previous.epoch { batch.epochChanges.append((previous, zxid)) }
+            } else {
+                batch.digestSource = hasFailed ? .before(zxid) : .entry(payload)
+                batch.epochChanges = []
+            }
         }
 
         private static func isFailedWrite(_ payload: ByteBuffer) -> Bool {

@@ -20,6 +20,9 @@ package enum LogHistory {
         package var end: Position?
         /// Nil if the scan has read no entry at or before the start of its range.
         var digestSource: DigestSource?
+        /// The entries on both sides of each change of epoch between `digestSource` and the start of the
+        /// range. The scan cannot tell whether entries are missing there.
+        var epochChanges: [(last: Zxid, next: Zxid)] = []
         /// Whether there are logs before the one in which the scan began.
         var hasEarlierLogs = false
     }
