@@ -8,8 +8,8 @@ package struct CoreTimer: Sendable {
     package enum Action: Hashable, Sendable {
         /// An earlier deadline or a grace period has superseded this timer.
         case ignore
-        /// Schedule the timer for the end of the grace period, and send `QuorumPeer.Event.resumed`.
-        case awaitGrace(until: Int64)
+        /// Send `QuorumPeer.Event.resumed`, and then call `beginGrace`.
+        case resume
         /// Send `deadlinePassed`.
         case fire
     }
@@ -46,7 +46,15 @@ package struct CoreTimer: Sendable {
     package mutating func fired(_ scheduled: Int64, at now: Int64) -> Action {
         guard scheduled == due else { return .ignore }
         isInGrace = now - scheduled > tolerance && !isInGrace
-        due = isInGrace ? now + grace : nil
-        return due.map { .awaitGrace(until: $0) } ?? .fire
+        due = nil
+        return isInGrace ? .resume : .fire
+    }
+
+    /// Call once the core has resumed. That step may be long, and its pings leave only when it ends.
+    ///
+    /// - Returns: when the timer must fire.
+    package mutating func beginGrace(at now: Int64) -> Int64 {
+        due = now + grace
+        return now + grace
     }
 }

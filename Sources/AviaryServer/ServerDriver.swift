@@ -573,18 +573,18 @@ final class ServerDriver: Sendable {
             let action = state.isStopped ? .ignore : state.timer.fired(due, at: time)
             switch action {
             case .ignore: return action
-            case .awaitGrace:
+            case .resume:
                 if time - due >= Self.pauseMilliseconds { state.pauses.add(time - due) }
                 state.core.step(.quorum(.resumed), at: now, into: &state.effects)
             case .fire: state.core.step(.deadlinePassed, at: now, into: &state.effects)
             }
             file(&state, &wakeUps)
+            if action == .resume {
+                wakeUps.timer = state.timer.beginGrace(at: Clock.now.monotonicMilliseconds)
+            }
             return action
         }
-        if case .awaitGrace(let end) = action {
-            logger.warning("the server was paused; delaying session expiry")
-            scheduleTimer(end)
-        }
         carryOut(wakeUps)
+        if action == .resume { logger.warning("the server was paused; delaying session expiry") }
     }
 }

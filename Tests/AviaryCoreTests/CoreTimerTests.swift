@@ -22,10 +22,13 @@ struct CoreTimerTests {
     @Test func `a late timer gets one grace period, which no step cuts short`() {
         var timer = CoreTimer()
         _ = timer.schedule(for: harness.core, at: now)
-        let end = now + 60_200
         let first = timer.fired(now + 250, at: now + 60_000)
-        let meanwhile = timer.schedule(for: harness.core, at: now + 60_100)
+        // The step that resumes the core takes longer than a grace period.
+        let afterStep = timer.schedule(for: harness.core, at: now + 60_300)
+        let end = timer.beginGrace(at: now + 60_300)
+        let meanwhile = timer.schedule(for: harness.core, at: now + 60_400)
         let second = timer.fired(end, at: end + 5000)
-        #expect(first == .awaitGrace(until: end) && meanwhile == nil && second == .fire)
+        #expect([first, second] == [.resume, .fire] && end == now + 60_500)
+        #expect(afterStep == nil && meanwhile == nil)
     }
 }

@@ -288,16 +288,17 @@ extension Simulator {
     }
 
     func timerFired(_ due: Int64, at server: LiveServer) {
-        switch server.timer.fired(
-            due, at: members[server.member].now(at: now).monotonicMilliseconds)
-        {
+        let member = members[server.member]
+        switch server.timer.fired(due, at: member.now(at: now).monotonicMilliseconds) {
         case .ignore: break
-        case .awaitGrace(let end):
-            scheduleTimer(end, server)
-            if sabotage == .resumesSilently { return }
-            step(server) { core, now, effects in
-                core.step(.quorum(.resumed), at: now, into: &effects)
+        case .resume:
+            if sabotage != .resumesSilently {
+                step(server) { core, now, effects in
+                    core.step(.quorum(.resumed), at: now, into: &effects)
+                }
             }
+            let stepEnd = member.now(at: max(now, member.busyUntil)).monotonicMilliseconds
+            scheduleTimer(server.timer.beginGrace(at: stepEnd), server)
         case .fire:
             step(server) { core, now, effects in core.step(.deadlinePassed, at: now, into: &effects)
             }
