@@ -27,9 +27,10 @@ class Runbooks(unittest.TestCase):
         for alert, ((page, anchor),) in linked.items():
             self.assertIn(anchor, manual.anchors(harness.ROOT / "docs" / page), alert)
 
-    def test_the_table_quotes_every_warning_and_error_with_a_fixed_beginning(self):
+    def test_the_table_quotes_the_literal_messages_of_the_servers_warnings_and_errors(self):
         quoted = re.findall(r"`([^`]+)`", manual.section("operate.md", "Emergencies"))
-        call = r'(?:logger\.|  )(?:warning|error)\(\s*(?:"""\s*|")([a-z]+ [^"]+)'
+        level = r'(?:logger\.|  )(?:warning|error)\(|\blog\(\s*[^"\n]*(?:\.warning|\.level\(|levelFor)[^"\n]*,'
+        call = rf'(?:{level})\s*(?:"""\s*|")([a-z]+ [^"]+)'
         messages = [re.sub(r"\\\n *", "", found) for file in (harness.ROOT / "Sources/AviaryServer").rglob("*.swift")
                     for found in re.findall(call, file.read_text())]
         self.assertGreater(len(messages), 30)
