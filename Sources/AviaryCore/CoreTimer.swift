@@ -4,12 +4,15 @@
 /// A late timer shows that the process was paused or starved of CPU. The driver then reads its
 /// sockets for a grace period before any timeout is checked. Otherwise sessions and leaders would
 /// time out while their pings are still unread.
+///
+/// The grace period has two halves, each with its own timer. The work that piled up during the pause
+/// may block the event loop for longer than the whole period, and then uses up only one half.
 package struct CoreTimer: Sendable {
     package enum Action: Hashable, Sendable {
         /// An earlier deadline or a grace period has superseded this timer.
         case ignore
-        /// Send `QuorumPeer.Event.resumed`, and then call `beginGrace`.
-        case resume
+        /// Schedule the timer for the end of this half of the grace period, and send `QuorumPeer.Event.resumed`.
+        case awaitGrace(until: Int64)
         /// Send `deadlinePassed`.
         case fire
     }
@@ -19,14 +22,17 @@ package struct CoreTimer: Sendable {
     private static let memberInterval: Int64 = 250
 
     private let tolerance: Int64
-    private let grace: Int64
+    private let halfGrace: Int64
     private var due: Int64?
-    package private(set) var isInGrace = false
+    /// How many halves of the grace period have yet to end.
+    private var halvesLeft = 0
+
+    package var isInGrace: Bool { halvesLeft > 0 }
 
     /// - Parameter tolerance: how late a timer may be without counting as a pause.
     package init(tolerance: Int64 = 500, grace: Int64 = 200) {
         self.tolerance = tolerance
-        self.grace = grace
+        halfGrace = max(1, grace / 2)
     }
 
     /// Call after each step.
@@ -45,16 +51,12 @@ package struct CoreTimer: Sendable {
     /// - Parameter scheduled: the time for which the timer was scheduled.
     package mutating func fired(_ scheduled: Int64, at now: Int64) -> Action {
         guard scheduled == due else { return .ignore }
-        isInGrace = now - scheduled > tolerance && !isInGrace
-        due = nil
-        return isInGrace ? .resume : .fire
-    }
-
-    /// Call once the core has resumed. That step may be long, and its pings leave only when it ends.
-    ///
-    /// - Returns: when the timer must fire.
-    package mutating func beginGrace(at now: Int64) -> Int64 {
-        due = now + grace
-        return now + grace
+        if isInGrace {
+            halvesLeft -= 1
+        } else if now - scheduled > tolerance {
+            halvesLeft = 2
+        }
+        due = isInGrace ? now + halfGrace : nil
+        return due.map { .awaitGrace(until: $0) } ?? .fire
     }
 }

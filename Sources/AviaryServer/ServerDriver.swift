@@ -566,25 +566,26 @@ final class ServerDriver: Sendable {
     /// The clock is read under the lock, because a long wait for the lock has left the links unread,
     /// just as a pause of the process does.
     private func timerFired(_ due: Int64) {
-        var wakeUps = WakeUps()
+        var (wakeUps, wasInGrace) = (WakeUps(), false)
         let action = state.withLock { state -> CoreTimer.Action in
             let now = Clock.now
             let time = now.monotonicMilliseconds
+            wasInGrace = state.timer.isInGrace
             let action = state.isStopped ? .ignore : state.timer.fired(due, at: time)
             switch action {
             case .ignore: return action
-            case .resume:
+            case .awaitGrace:
                 if time - due >= Self.pauseMilliseconds { state.pauses.add(time - due) }
                 state.core.step(.quorum(.resumed), at: now, into: &state.effects)
             case .fire: state.core.step(.deadlinePassed, at: now, into: &state.effects)
             }
             file(&state, &wakeUps)
-            if action == .resume {
-                wakeUps.timer = state.timer.beginGrace(at: Clock.now.monotonicMilliseconds)
-            }
             return action
         }
+        if case .awaitGrace(let end) = action {
+            if !wasInGrace { logger.warning("the server was paused; delaying session expiry") }
+            scheduleTimer(end)
+        }
         carryOut(wakeUps)
-        if action == .resume { logger.warning("the server was paused; delaying session expiry") }
     }
 }

@@ -19,16 +19,18 @@ struct CoreTimerTests {
         #expect(actions == [.ignore, .fire])
     }
 
-    @Test func `a late timer gets one grace period, which no step cuts short`() {
+    @Test(arguments: [0, 300, 5000])
+    func `a late timer gets one grace period, of which a long step uses only half`(delay: Int64) {
         var timer = CoreTimer()
         _ = timer.schedule(for: harness.core, at: now)
+        let middle = now + 60_100
+        let end = middle + delay + 100
         let first = timer.fired(now + 250, at: now + 60_000)
-        // The step that resumes the core takes longer than a grace period.
-        let afterStep = timer.schedule(for: harness.core, at: now + 60_300)
-        let end = timer.beginGrace(at: now + 60_300)
-        let meanwhile = timer.schedule(for: harness.core, at: now + 60_400)
-        let second = timer.fired(end, at: end + 5000)
-        #expect([first, second] == [.resume, .fire] && end == now + 60_500)
-        #expect(afterStep == nil && meanwhile == nil)
+        let meanwhile = timer.schedule(for: harness.core, at: now + 60_050)
+        let second = timer.fired(middle, at: middle + delay)
+        let third = timer.fired(end, at: end + 5000)
+        #expect(
+            [first, second, third] == [.awaitGrace(until: middle), .awaitGrace(until: end), .fire])
+        #expect(meanwhile == nil)
     }
 }

@@ -288,17 +288,16 @@ extension Simulator {
     }
 
     func timerFired(_ due: Int64, at server: LiveServer) {
-        let member = members[server.member]
-        switch server.timer.fired(due, at: member.now(at: now).monotonicMilliseconds) {
+        switch server.timer.fired(
+            due, at: members[server.member].now(at: now).monotonicMilliseconds)
+        {
         case .ignore: break
-        case .resume:
-            if sabotage != .resumesSilently {
-                step(server) { core, now, effects in
-                    core.step(.quorum(.resumed), at: now, into: &effects)
-                }
+        case .awaitGrace(let end):
+            scheduleTimer(end, server)
+            if sabotage == .resumesSilently { return }
+            step(server) { core, now, effects in
+                core.step(.quorum(.resumed), at: now, into: &effects)
             }
-            let stepEnd = member.now(at: max(now, member.busyUntil)).monotonicMilliseconds
-            scheduleTimer(server.timer.beginGrace(at: stepEnd), server)
         case .fire:
             step(server) { core, now, effects in core.step(.deadlinePassed, at: now, into: &effects)
             }
