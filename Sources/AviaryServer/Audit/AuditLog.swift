@@ -58,7 +58,7 @@ final class AuditLog: Sendable {
     private static func refusal(of path: String, _ error: Errno) -> LaunchError {
         LaunchError(
             message:
-                "audit.file=\(path) cannot be written: \(error); create its directory, or leave it out",
+                "audit.file=\(path) cannot be written: \(error); check its directory and permissions, or leave it out",
             exitCode: 2)
     }
 

@@ -86,7 +86,8 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
         var descriptor = unsafe open(path(file), flags, creationMode)
         // If another user's file cannot be opened, unlink and recreate it, which needs only a
         // writable directory.
-        if descriptor < 0, errno == EACCES, unsafe unlink(path(file)) == 0 {
+        if descriptor < 0, errno == EACCES {
+            _ = unsafe unlink(path(file))
             descriptor = unsafe open(path(file), flags, creationMode)
         }
         if descriptor < 0 { throw failed("create", file) }

@@ -280,3 +280,18 @@ class AnotherUser(OwnDirectory):
         client.abandon()
         server.restart()
         self.assertEqual(b'new', value(server.client(), '/mine'))
+
+    def test_a_log_that_may_not_be_created_is_reported_as_a_permission_error(self):
+        self.leave()
+        files = self.folder / 'data' / 'version-2'
+        for folder in (self.folder, files.parent, files):
+            folder.chmod(0o777)
+        server = self.serve(template=below('setpriv', f'--reuid={NOBODY}', f'--regid={NOBODY}', '--clear-groups'))
+        files.chmod(0o555)
+        # A new session is the first write.
+        connecting = threading.Thread(target=lambda: server.client(limit=60).abandon())
+        connecting.start()
+        harness.wait_until(lambda: 'the log cannot be written' in server.log_text(), what='the error')
+        files.chmod(0o777)
+        connecting.join()
+        self.assertRegex(server.log_text(), r'cannot create \S+/log\.\w+: Permission denied')
