@@ -32,8 +32,9 @@ struct SeparateLogMark {
         throw StorageError(
             .failed,
             "there is no transaction log in \(directory), but this data was last logged to \(recorded); check "
-                + "that dataLogDir is right and its disk is mounted. To start anyway, and lose all writes "
-                + "after the last snapshot, delete \(path)")
+                + "that dataLogDir is right and its disk is mounted. If the log is lost, see "
+                + "\"A standalone server with a corrupt log\" in operate.md. To start anyway, reuse zxids, "
+                + "and lose all writes after the last snapshot, delete \(path)")
     }
 
     /// Writes or removes the marker. Call after recovery, and before any `SelfContainedMark` is
