@@ -140,6 +140,20 @@ class Host(harness.Server):
         client.close_session()
         return names
 
+    def write_to_log(self, count: int = 1) -> set[str]:
+        """Like `write`, but also waits for this member's own log, which a reply does not."""
+        names = self.write(count)
+        last = f"/{max(names)}".encode()
+
+        def is_logged() -> bool:
+            # A purge may delete a log after it was listed.
+            with contextlib.suppress(FileNotFoundError):
+                return any(last in log.read_bytes() for log in self.directory.glob("*/version-2/log.*"))
+            return False
+
+        wait(is_logged, f"that member {self.number} has logged its writes")
+        return names
+
     def accepts_writes(self):
         with contextlib.suppress(OSError), contextlib.closing(self.client(limit=2).socket):
             # Opening a session is a write.
@@ -191,7 +205,7 @@ class DeploymentCase(unittest.TestCase):
 
     def write_to_all(self) -> set[str]:
         """Creates a node through each member. A single write only needs a quorum, and may leave a member empty."""
-        return {name for host in self.hosts for name in host.write()}
+        return {name for host in self.hosts for name in host.write_to_log()}
 
     def new_leader(self, *hosts):
         return wait(lambda: next((host for host in hosts if host.mode() == "leader"), None), "a new leader")

@@ -206,7 +206,7 @@ class SeparateLogDisk(ToolCase):
 class OnSeparateHosts(DeploymentCase, ToolCase):
     def test_one_member_survives_the_loss_of_the_others(self):
         leader, survivor, other = self.deploy("skipACL=yes")
-        written = survivor.write(3)
+        written = survivor.write_to_log(3)
         self.assertIn("superUser", survivor.words("snap"))
         command = ("data", "recover-quorum", survivor.configuration)
         confirmed = (*command, "--lost", f"{other.number},{leader.number}")

@@ -291,7 +291,7 @@ class Founding(SecuredCase):
 
     def test_empty_voters_that_have_seen_data_do_not_bootstrap_an_ensemble(self):
         survivor, *emptied = self.found()
-        written = survivor.write()
+        written = survivor.write_to_log()
         kill(*self.hosts)
         wipe(*emptied)
         self.configure(self.hosts, self.hosts)

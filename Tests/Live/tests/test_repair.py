@@ -70,7 +70,7 @@ class Repair(DeploymentCase):
 
     def test_a_member_comes_back_with_a_new_data_disk_and_its_old_log_disk(self):
         _, victim, _ = self.deploy()
-        written = victim.write(5)
+        written = victim.write_to_log(5)
         victim.kill()
         shutil.rmtree(victim.data / "version-2")
         self.start(victim)
