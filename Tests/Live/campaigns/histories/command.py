@@ -86,9 +86,6 @@ def main():
                 print(line.ljust(WIDTH if sys.stdout.isatty() else 0), flush=True)
                 for complaint in complaints:
                     print(f'  VIOLATION: {complaint}', flush=True)
-    except KeyboardInterrupt:
-        print('\ninterrupted')
-        sys.exit(130)
     finally:
         harness.stop_all()
         print(series.summary(), flush=True)

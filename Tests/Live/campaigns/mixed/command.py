@@ -120,9 +120,6 @@ def main():
             for has_reconfig in SETTINGS_OF_RECONFIG[options.reconfig]:
                 directory = folder / f'{"-".join(kinds)}-{"on" if has_reconfig else "off"}'
                 results.append(run(kinds, has_reconfig, options.kills, directory))
-    except KeyboardInterrupt:
-        print('\ninterrupted')
-        sys.exit(130)
     finally:
         harness.stop_all()
         if not any(folder.iterdir()):
