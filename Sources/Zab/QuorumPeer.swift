@@ -456,7 +456,10 @@ package struct QuorumPeer: ~Copyable, Sendable {
         if role == .looking, let serving = phase.serving {
             role = serving
             noteServing(at: now)
-            election.confirm(epoch: phase.epoch)
+            election.own = durable.summary
+            election.membership = durable.membership
+            election.confirm(epoch: phase.epoch, into: &electionEffects)
+            carryOut(at: now, into: &effects)
         }
         if let reason = phase.stepDownReason {
             if let link = phase.learner?.link { effects.append(.disconnectLeader(link)) }

@@ -252,7 +252,7 @@ struct FastLeaderElectionTests {
         var bench = looking()
         bench.receive(heard(leader: 3), from: 3)
         bench.step(.deadlinePassed, at: 1000)
-        bench.election.confirm(epoch: 4)
+        bench.election.confirm(epoch: 4, into: &bench.effects)
         bench.effects.removeAll()
         bench.receive(heard(leader: 1, round: 3), from: 1)
         let answer = heard(.following, leader: 3, epoch: 4)
@@ -300,11 +300,39 @@ struct FastLeaderElectionTests {
         var bench = looking(settings(9, isObserver: true))
         #expect(bench.election.vote == .nobody)
         bench.receive(heard(leader: 3), from: 3)
+        #expect(bench.election.vote.leader == ServerID(3))
+        bench.receive(heard(.leading, leader: 3), from: 3)
         bench.step(.deadlinePassed, at: 5000)
         #expect(bench.election.state == .looking)
-        bench.receive(heard(leader: 3), from: 1, at: 5000)
-        bench.step(.deadlinePassed, at: 5200)
+        bench.receive(heard(.following, leader: 3), from: 1, at: 5000)
         #expect(bench.election.state == .observing)
+    }
+
+    @Test(arguments: [false, true])
+    func `an observer does not decide on votes that may still change`(isWinnerUnreachable: Bool) {
+        var bench = looking(settings(9, isObserver: true))
+        if isWinnerUnreachable { bench.step(.lost(servers[2]), at: 0) }
+        bench.receive(heard(leader: 2), from: 1)
+        bench.receive(heard(leader: 2), from: 2)
+        bench.step(.deadlinePassed, at: 200)
+        #expect(bench.election.state == .looking)
+        bench.receive(heard(.following, leader: 3), from: 2, at: 201)
+        bench.receive(heard(.leading, leader: 3), from: 3, at: 201)
+        #expect(bench.election.state == .observing)
+        #expect(bench.election.vote.leader == ServerID(3))
+    }
+
+    @Test func `a voter that begins to serve tells the non-voters that asked during the election`()
+    {
+        var bench = looking()
+        bench.receive(heard(leader: 1), from: 8, at: 1)
+        bench.receive(heard(leader: 1), from: 9, at: 400)
+        bench.receive(heard(leader: 3), from: 1, at: 401)
+        bench.receive(heard(leader: 3), from: 3, at: 401)
+        bench.effects.removeAll()
+        bench.election.confirm(epoch: 4, into: &bench.effects)
+        let result = heard(.following, leader: 3, epoch: 4)
+        #expect(bench.effects == [.send(result, to: ServerID(8)), .send(result, to: ServerID(9))])
     }
 
     @Test func `a server with zero weight is not elected`() {

@@ -21,14 +21,13 @@ struct LearnerTests {
         var bench = PeerBench(
             isObserver ? 9 : 1, isObserver: isObserver, recovered: recovered, change)
         bench.step(.started)
-        for voter in [2, 3] as [Int64] {
+        for (voter, role) in [(2, .following), (3, .leading)] as [(Int64, Notification.State)] {
             let vote = Notification(
-                state: .looking, leader: ServerID(3), zxid: zxid(1, 3), electionEpoch: 1,
+                state: isObserver ? role : .looking, leader: ServerID(3), zxid: zxid(1, 3),
+                electionEpoch: 1,
                 peerEpoch: 1, configuration: nil)
             bench.step(.vote(vote, from: ServerID(voter)))
         }
-        // Who has no vote waits for those who have.
-        if isObserver { _ = bench.pass(200) }
         return bench
     }
 

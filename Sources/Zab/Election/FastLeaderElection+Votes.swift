@@ -81,9 +81,11 @@ extension FastLeaderElection {
         broadcast(into: &effects)
     }
 
+    /// Only voters decide on LOOKING votes. Others are not told when a vote changes, so they wait for
+    /// a leader that reports LEADING.
     mutating func judge(at now: Instant, into effects: inout [Effect]) {
         let agreeing = tally.servers(agreeingWith: ownCast)
-        guard !isAbstaining, vote.leader != Vote.nobody.leader,
+        guard membership.isVoter, !isAbstaining, vote.leader != Vote.nobody.leader,
             membership.verifier.isQuorum(agreeing), longerLogs(than: vote).isEmpty
         else { return }
         let isUnanimous = membership.verifier.voters.allSatisfy {

@@ -107,12 +107,14 @@ package struct FastLeaderElection: Hashable, Sendable {
     }
 
     /// Updates the vote once this server serves, so that the leader and its learners all report the
-    /// same epoch.
+    /// same epoch. The non-voters that asked during the election get the result.
     ///
     /// Source: QuorumPeer.updateElectionVote, ZooKeeper 3.9.5.
-    package mutating func confirm(epoch: Int64) {
+    package mutating func confirm(epoch: Int64, into effects: inout [Effect]) {
         vote.peerEpoch = epoch
         failed = FailedLeaders()
+        for server in answered.keys.sorted() { effects.append(.send(notification, to: server)) }
+        answered = [:]
     }
 
     package mutating func step(_ event: Event, at now: Instant, into effects: inout [Effect]) {
@@ -212,8 +214,11 @@ package struct FastLeaderElection: Hashable, Sendable {
     ) {
         if state == .looking {
             let since = now.adding(milliseconds: -settings.minimumNotificationInterval)
-            answered = answered.filter { $0.value > since }
-            guard answered[sender] == nil, answered.count < Self.maximumAnswers else { return }
+            if let last = answered[sender], last > since { return }
+            if answered.count == Self.maximumAnswers {
+                answered = answered.filter { $0.value > since }
+            }
+            guard answered.count < Self.maximumAnswers else { return }
             answered[sender] = now
         }
         effects.append(.send(notification, to: sender))
