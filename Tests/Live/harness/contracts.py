@@ -194,10 +194,17 @@ def online_commands(server, client):
         yield from run(command, folder, **values)
 
 
+def await_round_trip(member):
+    """A learner reports its round trip only after its first heartbeat."""
+    harness.wait_until(lambda: "zk_leader_round_trip_seconds" in member.words("mntr"), "a round trip")
+
+
 def ensemble_commands():
     ensemble = Changing([AVIARY] * 3)
     try:
         ensemble.start().wait_until_in_step()
+        for member in ensemble.members:
+            await_round_trip(member)
         values = {"servers": ensemble.hosts, "auth": f"digest:{harness.SUPER_USER}"}
         values["follower"] = ensemble.followers()[0].identity
         for words in ("status", "status --json"):
@@ -292,6 +299,7 @@ def observe():
         facts["http"] = [*routes(http)]
         ensemble.start().wait_until_in_step()
         for member in ensemble.members:
+            await_round_trip(member)
             role = member.mode()
             facts["metrics"] += [f"{role}: {fact}" for fact in metrics(member, admins[member.identity])
                                  if fact not in facts["metrics"]]
