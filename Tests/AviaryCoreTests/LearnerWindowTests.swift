@@ -58,6 +58,36 @@ struct LearnerWindowTests {
         #expect(proposed == [1])
     }
 
+    private func reclaim(_ session: SessionID, applied: Zxid, over link: LinkID) {
+        let held = SessionTouch(session, timeoutMilliseconds: 10_000)
+        harness.fromLearner(.reclaim([held], applied: applied), over: link)
+    }
+
+    /// The session moves to an observer, which then changes to the master that the session came from.
+    @Test func `a reclaim does not revive the waiting writes of an earlier connection`() throws {
+        forward([1, 2, 3], from: 0)
+        harness.fromLearner(.revalidate(session(0), timeoutMilliseconds: 10_000), over: links[1])
+        let move = try #require(harness.appended.last).header.zxid
+        try acknowledge()
+        reclaim(session(0), applied: move, over: links[0])
+        forward([4], from: 0)
+        for _ in 1...2 { try acknowledge() }
+        #expect(proposed == [1, 2, 3, 4])
+        #expect(harness.appended.filter { $0.header.type == .create }.map(\.header.cxid) == [1, 4])
+    }
+
+    @Test func `a waiting reclaim does not undo a later one through another master`() throws {
+        let before = try #require(harness.appended.last).header.zxid
+        forward([1, 2], from: 0)
+        reclaim(session(1), applied: before, over: links[0])
+        try acknowledge()
+        reclaim(session(1), applied: before.next, over: links[1])
+        try acknowledge()
+        forward([11], from: 1)
+        #expect(proposed == [1, 2, 11])
+        #expect(harness.appended.last?.header.type == .create)
+    }
+
     @Test func `a revalidation does not overtake waiting requests`() throws {
         forward([1, 2], from: 0)
         harness.fromLearner(.revalidate(session(0), timeoutMilliseconds: 10_000))

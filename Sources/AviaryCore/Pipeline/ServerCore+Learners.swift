@@ -17,14 +17,15 @@ extension ServerCore {
             if settings.audits { audits.confirm(zxid, by: writer, over: link) }
         case .ping(_, let touched):
             for touch in touched { sessions.touch(touch.session, at: now) }
-        case .reclaim(let list, let applied):
-            sessions.reclaim(list, for: link, applied: applied, at: now)
-        // A revalidation must not overtake the requests that its session sent on an earlier connection.
-        case .request, .revalidate:
+        // Requests from a session's earlier connection may be waiting on this link. They would become
+        // valid again if a revalidation or a reclaim overtook them.
+        case .request, .revalidate, .reclaim:
             if learnerWindows.admits(message, over: link, committed: tree.lastProcessedZxid) {
                 take(message, over: link)
             } else if case .revalidate(let session, _) = message {
                 sessions.touch(session, at: now)
+            } else if case .reclaim(let list, _) = message {
+                for held in list { sessions.touch(held.session, at: now) }
             }
         default: break
         }
@@ -44,6 +45,8 @@ extension ServerCore {
         case .request(let request):
             take(request, over: link)
             learnerWindows.charge(request.body.byteCount, to: link, until: pipeline.lastProposed)
+        case .reclaim(let list, let applied):
+            sessions.reclaim(list, for: link, applied: applied, at: now)
         case .revalidate(let session, let timeout):
             context.statistics.quorum.revalidations += 1
             if sessions.move(

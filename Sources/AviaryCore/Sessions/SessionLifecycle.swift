@@ -305,7 +305,7 @@ struct SessionLifecycle: ~Copyable, Sendable {
         for held in list {
             guard let session = tracker[held.session], session.movedAt <= applied, !session.isLocal
             else { continue }
-            tracker.noteReclaim(of: held.session)
+            tracker.noteReclaim(of: held.session, at: applied)
             tracker.attach(
                 held.session, to: .learner(link), timeoutMilliseconds: held.timeoutMilliseconds,
                 at: now)

@@ -24,7 +24,8 @@ struct SessionTracker: Sendable {
         /// The owner, which alone may send requests for the session; if nil, the first sender
         /// claims it.
         var owner: Owner?
-        /// The zxid of the last move that this leader has logged.
+        /// The zxid of the last move that this leader has logged, or of the last reclaim. An earlier
+        /// reclaim is stale.
         fileprivate(set) var movedAt = Zxid.zero
         /// The link that the session's connection used until it was reclaimed.
         fileprivate(set) var formerLink: LinkID?
@@ -129,7 +130,8 @@ struct SessionTracker: Sendable {
     }
 
     /// Call before the session is attached to its new link.
-    mutating func noteReclaim(of id: SessionID) {
+    mutating func noteReclaim(of id: SessionID, at applied: Zxid) {
+        sessions[id]?.movedAt = applied
         if case .learner(let link) = sessions[id]?.owner { sessions[id]?.formerLink = link }
     }
 
