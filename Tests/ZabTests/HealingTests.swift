@@ -51,6 +51,19 @@ struct HealingTests {
         #expect(basis("cce-") { $0.leaderVoters = servers(1, 2, 3, 4, 5) } == nil)
     }
 
+    @Test(arguments: [
+        ("ccdd", true), ("cce-", true), ("ccee", true), ("cddc", false), ("ce-c", false),
+    ])
+    func `while a voter is being added, the others wait only if either list may lack a write`(
+        voters: String, goesOn: Bool
+    ) {
+        let joint = QuorumVerifier(
+            current: .init(majorityOf: servers(1, 2, 3)),
+            next: .init(majorityOf: servers(1, 2, 3, 4)))
+        let found = basis(voters, in: joint) { $0.leaderVoters = servers(1, 2, 3) }
+        #expect(found == (goesOn ? .quorum : nil))
+    }
+
     @Test func `voters that do not know their last leader's list wait for all others`() {
         #expect(basis("cc-e") { $0.leaderVoters = [] } == nil)
         #expect(basis("ccee") { $0.leaderVoters = [] } == .quorum)

@@ -50,11 +50,14 @@ struct Attendance {
         // While an operator edits the members' files, earlier leaders have had other voters.
         let known = present.compactMap(\.summary?.leaderVoters).filter { !$0.isEmpty }
         if isStatic, known.isEmpty, !absent.isEmpty { return true }
-        let edited = known.filter { $0 != verifier.voters }
+        let lists = verifier.lists
+        let edited = known.filter { !lists.map(\.voters).contains($0) }
         // The weights and groups of those lists are unknown.
-        if !edited.isEmpty, verifier != QuorumVerifier(majorityOf: verifier.voters) { return true }
-        return (edited.map(QuorumVerifier.init(majorityOf:)) + [verifier]).contains { list in
-            list.isQuorumOfEitherList(list.voters.filter { !complete.contains($0) })
+        if !edited.isEmpty, lists.contains(where: { $0 != QuorumVerifier(majorityOf: $0.voters) }) {
+            return true
+        }
+        return (edited.map(QuorumVerifier.init(majorityOf:)) + lists).contains { list in
+            list.isQuorum(list.voters.filter { !complete.contains($0) })
         }
     }
 

@@ -72,10 +72,9 @@ package struct QuorumVerifier: Hashable, Sendable {
 
     package func isQuorum(_ servers: [ServerID]) -> Bool { isQuorum(of: servers.contains) }
 
-    /// Whether `servers` form a quorum of either the committed or the proposed configuration.
-    func isQuorumOfEitherList(_ servers: [ServerID]) -> Bool {
-        guard case .joint(let current, let next) = rule else { return isQuorum(servers) }
-        return current.isQuorum(servers) || next.isQuorum(servers)
+    /// The verifiers of the committed configuration and, if there is one, of the proposed one.
+    var lists: [QuorumVerifier] {
+        if case .joint(let current, let next) = rule { [current, next] } else { [self] }
     }
 
     /// Whether the servers that meet a condition are a quorum. Allocates nothing: it runs for every
