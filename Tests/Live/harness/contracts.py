@@ -196,7 +196,7 @@ def online_commands(server, client):
 
 def await_round_trip(member):
     """A learner reports its round trip only after its first heartbeat."""
-    harness.wait_until(lambda: "zk_leader_round_trip_seconds" in member.words("mntr"), "a round trip")
+    harness.wait_until(lambda: "zk_leader_round_trip_seconds" in member.words("mntr"), what="a round trip")
 
 
 def ensemble_commands():
