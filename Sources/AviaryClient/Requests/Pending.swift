@@ -199,12 +199,11 @@ final class ReplyCell<Reply: Sendable>: ReplySink {
         let before = state.withLock { state -> State in
             let before = state
             if case .done = before { return before }
+            // Whoever sees the result must also see its measurement.
+            measurement.end(outcome)
             state = .done(outcome, sentAt: sentAt)
             return before
         }
-        if case .done = before { return }
-        // Record metrics before waking the waiters, so that they see the measurement.
-        measurement.end(outcome)
         switch before {
         case .new, .done: break
         case .awaited(let waiter): waiter.give(outcome)

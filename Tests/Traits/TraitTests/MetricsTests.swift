@@ -10,7 +10,8 @@ struct MetricsTests {
             let metrics = TestMetrics()
             MetricsSystem.bootstrap(metrics)
             try await withTestServer { server in
-                try await ZooKeeper.withSession(server.connectString) { zk in
+                let proxy = try await Proxy.start(to: server.connectString)
+                try await ZooKeeper.withSession(proxy.address) { zk in
                     try await zk.sync()
                     metrics.reset()
                     try await zk.create("/a")
@@ -19,10 +20,12 @@ struct MetricsTests {
                         try await zk.getData("/none")
                     }
                     #expect(refused?.refusal == .noNode)
+                    proxy.holdBack()
                     let late = await failure { () throws(ClientError) in
                         try await zk.submit(.getData("/a"), timeout: .zero).value
                     }
                     #expect(late?.code == .timedOut)
+                    proxy.letGo()
 
                     let timers = metrics.timers(label: "db.client.operation.duration")
                     let counts = timers.map { timer in
@@ -40,6 +43,29 @@ struct MetricsTests {
                         ])
                     let values = timers.flatMap(\.values)
                     #expect(values.allSatisfy { (1..<15_000_000_000).contains($0) })
+                }
+                await proxy.stop()
+            }
+        }
+    }
+
+    @Test func `a request is timed before its result is available`() async {
+        await #expect(processExitsWith: .success) {
+            let metrics = TestMetrics()
+            MetricsSystem.bootstrap(metrics)
+            try await withTestServer { server in
+                try await ZooKeeper.withSession(server.connectString) { zk in
+                    try await zk.sync()
+                    for microseconds in 0..<1000 {
+                        metrics.reset()
+                        let pending = zk.submit(.getData("/"))
+                        // Some of these waits end just as the reply arrives.
+                        let end = ContinuousClock.now + .microseconds(microseconds)
+                        while .now < end {}
+                        _ = try await pending.value
+                        let timers = metrics.timers(label: "db.client.operation.duration")
+                        try #require(timers.flatMap(\.values).count == 1)
+                    }
                 }
             }
         }
