@@ -181,6 +181,29 @@ struct FeedReaderTests {
         #expect([purged, early, late].map { member.refusal(of: $0) } == [.expired, nil, nil])
     }
 
+    @Test func `a purged cursor with an earlier id of the same history has expired`() throws {
+        var member = try StoredHistory(entries, from: 10)
+        member.lineage.append(Lineage.Epoch(number: 1, nonce: 5, base: .zero))
+        member.history = HistoryID(value: 5, epoch: 1)
+        let purged = member.cursor(after: 5)
+        member.history = HistoryID(value: 6, epoch: 2)
+        #expect(member.refusal(of: purged) == .expired)
+    }
+
+    @Test func `a cursor takes the new id at the start of the epoch that drew it`() throws {
+        var member = try StoredHistory(entries)
+        member.history = HistoryID(value: 5, epoch: 1)
+        var reader = FeedReader(after: member.cursor(after: 40), batchBytes: 1 << 20)
+        member.history = HistoryID(value: 6, epoch: 4)
+        let start = Zxid(epoch: 4)
+        let source = FeedSource(
+            zxid: start, digest: member.source(after: 40).digest, applied: start, logged: start,
+            history: member.history, lineage: Lineage(), servingSince: 0)
+        #expect(try reader.next(source, snapshots: member.files, logs: member.files).isEmpty)
+        #expect(reader.cursor.zxid == start)
+        #expect(try member.read(after: reader.cursor) == Array(entries[40...]))
+    }
+
     @Test func `a cursor from before a restore has diverged, even with the same history id`() throws
     {
         var member = try StoredHistory(entries, from: 30)

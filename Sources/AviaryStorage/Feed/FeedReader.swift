@@ -49,7 +49,10 @@ package struct FeedReader: Sendable {
         do throws(FeedError) {
             return try read(source, snapshots, logs)
         } catch {
-            throw error.kind != .behind && (hasOtherID || predatesHistory(of: source))
+            // An id is the nonce of the epoch that drew it, so the lineage has the earlier ids.
+            let isUnrelated =
+                hasOtherID && !source.lineage.epochs.contains { $0.nonce == cursor.history }
+            throw error.kind != .behind && (isUnrelated || predatesHistory(of: source))
                 ? foreign : error
         }
     }
@@ -155,7 +158,7 @@ package struct FeedReader: Sendable {
         }
         cursor =
             transactions.last?.cursor
-            ?? FeedCursor(history: cursor.history, zxid: next, unchangedSince: cursor)
+            ?? FeedCursor(history: history, zxid: next, unchangedSince: cursor)
         position = batch.end
         return transactions
     }
