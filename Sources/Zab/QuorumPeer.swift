@@ -22,6 +22,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     private var epochToPass: Int64 = 0
     /// How many consecutive attempts to lead or follow failed before this server began serving.
     private var failures = 0
+    /// When the last attempt began, after any backoff.
+    private var attemptedAt = Instant(milliseconds: 0)
     /// The leader that a reconfiguration designated, which needs no election.
     private var appointed: ServerID?
     /// The hand-over that this follower expects, until it next looks for a leader.
@@ -435,6 +437,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         electedAt = now
         if election.failed.passedOverUntil <= now { election.failed = FailedLeaders() }
         if vote.leader == settings.server {
+            attemptedAt = now
             durable.withdrawLostProposal(into: &effects)
             var leader = Leader(
                 elected: settings, by: election, durable, after: epochToPass, failures: failures,
@@ -443,10 +446,13 @@ package struct QuorumPeer: ~Copyable, Sendable {
             phase = Phase(leading: leader)
             effects.append(.listen)
         } else {
+            let backoff = settings.retryDelay(afterFailures: failures)
+            attemptedAt = max(now, min(attemptedAt, now).adding(milliseconds: backoff))
             phase = Phase(
                 learning: Learner(
                     of: vote.leader, settings, by: election, durable.membership,
-                    lastLink: lastLink, failures: failures, at: now, into: &effects))
+                    lastLink: lastLink, failures: failures,
+                    delay: attemptedAt.milliseconds - now.milliseconds, at: now, into: &effects))
         }
     }
 

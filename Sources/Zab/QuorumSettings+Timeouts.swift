@@ -48,8 +48,8 @@ extension QuorumSettings {
         min(silenceLimit << min(failures / 4, 16), initTime)
     }
 
-    /// The pause before a learner connects. The first two failures cause no pause, because they are
-    /// common when the leader changes.
+    /// The least time from the start of a failed attempt until a learner connects again. The first
+    /// two failures cause no delay, because they are common when the leader changes.
     func retryDelay(afterFailures failures: Int) -> Int64 {
         failures < 3 ? 0 : min(leaderConnectDelay << min(failures - 3, 16), silenceLimit / 2)
     }

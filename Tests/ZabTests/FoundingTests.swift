@@ -265,6 +265,25 @@ struct FoundingTests {
         #expect((bench.vote?.leader == ServerID(3)) == wasLost)
     }
 
+    @Test(arguments: [0, 40, 100] as [Int64])
+    func `the time spent on a failed attempt counts towards the backoff`(spent: Int64) {
+        var bench = PeerBench(1, with: .complete())
+        bench.step(.voterLost(ServerID(2)))
+        for round: Int64 in 1...3 {
+            bench.hear(3, .complete(), round: round)
+            bench.step(.leaderConnected(LinkID(UInt64(round))))
+            bench.time += spent
+            bench.step(.leaderLost(LinkID(UInt64(round))))
+        }
+        bench.hear(3, .complete(), round: 4)
+        let connect = QuorumPeer.Effect.connect(to: ServerID(3), LinkID(4))
+        let waited = (0...200).first { _ in
+            defer { _ = bench.pass(1) }
+            return bench.effects.contains(connect)
+        }
+        #expect(waited == 100 - Int(spent))
+    }
+
     // MARK: Candidates whose disk has changed
 
     @Test func `a voter gives up its vote for one that comes back with another disk`() {

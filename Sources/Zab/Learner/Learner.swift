@@ -96,7 +96,7 @@ struct Learner: Sendable {
 
     init(
         of leader: ServerID, _ settings: QuorumSettings, by election: FastLeaderElection,
-        _ membership: Membership, lastLink: LinkID, failures: Int, at now: Instant,
+        _ membership: Membership, lastLink: LinkID, failures: Int, delay: Int64, at now: Instant,
         into effects: inout [QuorumPeer.Effect]
     ) {
         self.settings = settings
@@ -108,7 +108,6 @@ struct Learner: Sendable {
             ? membership.committed.voters : [leader]
         let ticks = settings.connectToLearnerMasterLimit
         let startupLimit = settings.startupLimit(afterFailures: failures)
-        let delay = settings.retryDelay(afterFailures: failures)
         silenceDeadline = now.adding(
             milliseconds: ticks > 0 ? ticks * settings.tickTime : settings.initTime)
         dial = Dial(
