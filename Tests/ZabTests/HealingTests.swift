@@ -135,6 +135,44 @@ struct HealingTests {
         #expect(bench.pass(200).contains(.connect(to: ServerID(3), LinkID(1))))
     }
 
+    // MARK: Lineages
+
+    /// The epochs that server 3 stores as the leader, after it has lost its lineage with a log up to 6:2.
+    private func restoredEpochs(from voter: LogSummary, in epoch: Int64) -> [Lineage.Epoch]? {
+        var lost = LogSummary(logEndingWith: zxid(6, 2), in: epoch)
+        lost.history = LogSummary.ownID
+        var bench = PeerBench(3, with: lost, .recovering(hadData: true))
+        bench.win(as: 3, with: [1: voter, 2: .complete()])
+        bench.introduce(1, voter)
+        bench.introduce(2, .complete())
+        bench.step(.epochsSaved)
+        bench.promise(link: 1, voter)
+        bench.answerPing(2, link: 1)
+        bench.promise(link: 2)
+        return bench.savedSummary?.lineage.epochs.dropLast()
+    }
+
+    private func voter(upTo last: Zxid) -> LogSummary {
+        var summary = LogSummary.complete()
+        summary.lineage.enter(6, nonce: 66, after: zxid(5, 7))
+        summary.last = last
+        return summary
+    }
+
+    @Test(arguments: [zxid(5, 7), zxid(6, 1), zxid(6, 2)])
+    func `a leader that has lost its lineage takes a voter's`(last: Zxid) {
+        let voter = voter(upTo: last)
+        #expect(restoredEpochs(from: voter, in: 6) == voter.lineage.epochs)
+    }
+
+    @Test(arguments: [zxid(6, 1), zxid(6, 2), zxid(6, 3)])
+    func `a restored lineage has only the epochs that continue the leader's log`(base: Zxid) {
+        var voter = voter(upTo: base)
+        voter.lineage.enter(7, nonce: 77, after: base)
+        let expected: [Int64] = base == zxid(6, 2) ? [5, 6, 7, 8] : [5, 6, 8]
+        #expect(restoredEpochs(from: voter, in: 8)?.map(\.number) == expected)
+    }
+
     // MARK: History ids
 
     @Test func `an id drawn for existing data does not conflict with an earlier log`() {

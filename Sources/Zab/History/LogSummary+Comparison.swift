@@ -116,6 +116,28 @@ extension LogSummary {
             && !other.succeedsID(of: self)
     }
 
+    /// The lineage with which this server leads. If it has lost its own, a voter that has recorded
+    /// the epoch of its last transaction supplies it. Learners store their leader's lineage, so the
+    /// loss would otherwise spread, and hide a missing log file on any member.
+    func lineage(restoredFrom voters: [LogSummary]) -> Lineage {
+        let sources = voters.filter {
+            $0.last > .zero && $0.lineage.nonce(of: last.epoch) != 0 && !$0.hasOtherID(than: self)
+        }
+        guard lineage.epochs.allSatisfy({ $0.nonce == 0 }),
+            var restored = sources.max(by: { $0.epoch < $1.epoch })?.lineage
+        else { return lineage }
+        // A later epoch belongs to this log only if it began with the same transactions.
+        let diverging = restored.epochs.first {
+            $0.number > Int64(last.epoch) && $0.base != last
+                && !($0.base > last && $0.base.beginsEpoch)
+        }
+        restored.removeAll(from: min(diverging?.number ?? .max, epoch + 1))
+        for own in lineage.epochs where own.number > restored.epochs.last?.number ?? 0 {
+            restored.append(own)
+        }
+        return restored
+    }
+
     /// Whether the server's epoch counts in an election. A history's first epoch supersedes no
     /// proposal, so it counts only with data. An interrupted bootstrap therefore outranks nobody.
     var hasRank: Bool { hasData || lineage.epochs.count > 1 }

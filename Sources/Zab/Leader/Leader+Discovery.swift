@@ -205,7 +205,9 @@ extension Leader {
         let latest = summaries.filter { $0.last == durable.summary.last }.max {
             $0.epoch < $1.epoch
         }
-        lineage = initialZxid <= .zero ? latest?.lineage ?? Lineage() : durable.summary.lineage
+        lineage =
+            initialZxid <= .zero
+            ? latest?.lineage ?? Lineage() : durable.summary.lineage(restoredFrom: summaries)
         lineage.enter(epoch, nonce: nonce, after: initialZxid)
         let knowsIDs = present.present.filter { PeerCapabilities($0.summary).appliesSafetyRules }
         history =
