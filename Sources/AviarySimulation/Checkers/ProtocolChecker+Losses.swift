@@ -148,6 +148,16 @@ extension ProtocolChecker {
 
     // MARK: One disk
 
+    /// Whether a log has so many later epochs that they fill its lineage.
+    private func hasOutlived(_ epoch: UInt32, _ log: Ledger.Place) -> Bool {
+        var (place, later) = (log, Set<UInt32>())
+        while place != .start, zxid(place).epoch > epoch {
+            later.insert(zxid(place).epoch)
+            place = ledger[place].previous
+        }
+        return later.count >= Lineage.maximumCount - 1
+    }
+
     /// Checks a member whose history is about to be replaced. Only an operator may discard
     /// committed transactions; on a voter, that includes transactions that the voter does not know
     /// to be committed.
@@ -156,8 +166,11 @@ extension ProtocolChecker {
     mutating func checkSurvival(of log: Ledger.Place, in end: Ledger.Place, of member: Int) {
         let id = Knobs.id(of: member)
         let known = replicas[member].known
-        // A rollback can reuse an epoch, and only an intact lineage tells the two apart.
-        if !ledger.holds(end, known), !(hadRollback && damagedLineages.contains(member)) {
+        // A rollback can reuse an epoch, and only lineages that still record it tell the two apart.
+        if !ledger.holds(end, known),
+            !(hadRollback
+                && (damagedLineages.contains(member) || hasOutlived(zxid(known).epoch, end)))
+        {
             fail(
                 .committedSurvives,
                 "\(id) knows \(zxid(known)) to be committed, and goes on from \(zxid(end)) without it"
