@@ -29,6 +29,10 @@ TIMED = """bursts doctor_healthy.HealthyAviary example_systems examples expiry f
     kazoo.Recipes* kazoo.Sessions kazoo_suite large_and_slow large_site locks.Commands locks.Failures long_steps
     manual.Pages midonet mixed_bulk_load releases.Recordings* service_faults short_campaigns tenants top.Large"""
 
+# These load their servers fully, and expect no election. A leader that shares its processor with the servers of five
+# other tests can be starved for longer than `leaderTimeout`.
+ALONE = "large_site"
+
 # CI runs everything else. These are expensive variations, most of them with several JVMs.
 NOT_IN_CI = """administrators.Rebinding administrators.Sites.test_image administrators.Sites.test_init
     administrators.Sites.test_kerberos administrators.Sites.test_password bench.AgainstApache bench.Workloads
@@ -48,6 +52,7 @@ MARKERS = {
     **dict.fromkeys(GROUPS, "a group of live tests"),
     "live": "is in Tests/Live",
     "timed": "has real timeouts, and must not run beside JVMs, browsers or compilers",
+    "alone": "is timed, and must not run beside any other test",
     "ci": "runs on every change",
 }
 
@@ -64,6 +69,8 @@ def markers(file, case, test):
         raise LookupError(f"add {file} to a group in {__file__}")
     if getattr(case, "has_real_timeouts", False) or matches(name, TIMED):
         found.append("timed")
+    if matches(name, ALONE):
+        found.append("alone")
     if not matches(name, NOT_IN_CI):
         found.append("ci")
     return ["live", *found]
