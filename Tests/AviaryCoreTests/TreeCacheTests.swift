@@ -114,11 +114,23 @@ struct TreeCacheTests {
         let client = harness.client()
         fill("/p", client)
         for _ in 0..<2 { _ = client.children("/p") }
-        // The search begins at the oldest name, and the newest needs none.
-        for number in 0..<5 { _ = client.delete("/p/child-\(1098 - number)") }
+        // These names are far from both ends.
+        for number in 0..<5 { _ = client.delete("/p/child-\(1070 - number)") }
         #expect(harness.core.tree.cacheBytes > 1400)
-        for number in 5..<15 { _ = client.delete("/p/child-\(1098 - number)") }
+        for number in 5..<15 { _ = client.delete("/p/child-\(1070 - number)") }
         #expect(harness.core.tree.cacheBytes == 0)
+    }
+
+    @Test(arguments: [Array(1001..<1021), Array((1079..<1099).reversed())])
+    func `deletes near either end keep a listing cached`(deleted: [Int]) throws {
+        let harness = CoreHarness()
+        let client = harness.client()
+        fill("/p", client)
+        for _ in 0..<2 { _ = client.children("/p") }
+        for number in deleted { _ = client.delete("/p/child-\(number)") }
+        #expect(harness.core.tree.cacheBytes > 1400)
+        let rest = (1000..<1100).filter { !deleted.contains($0) }.map { "child-\($0)" }
+        #expect(try names(in: client.children("/p")) == rest)
     }
 
     @Test func `a session's end removes its nodes from a listing`() throws {

@@ -453,7 +453,7 @@ extension DataTree {
         } else {
             nodes[next == .none ? first : next].previousSibling = previous
             if !listings.isEmpty {
-                listings.removeChild(name, from: parent, isNewest: next == .none)
+                listings.removeChild(name, from: parent, before: next, in: nodes)
             }
         }
     }

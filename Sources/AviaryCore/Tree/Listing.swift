@@ -7,11 +7,13 @@ struct Listing: Sendable {
     private var storage: [UInt8]
     private var start = 0
     private var end: Int
-    /// The bytes that deletes have searched and moved since the listing was last used.
+    /// The bytes that deletes have searched since the listing was last used.
     private var searchedBytes = 0
 
     /// Searching a listing this many times costs about as much as building it again.
     private static let maximumSearches = 8
+    /// How many names a search compares for each node that it visits, which is likely a cache miss.
+    private static let namesPerSibling = 8
 
     /// - Parameter headroom: the free bytes that are needed now.
     init(_ names: RawSpan, headroom: Int = 0) {
@@ -56,32 +58,50 @@ struct Listing: Sendable {
         }
     }
 
-    /// Removes a name. O(1) for the newest, and otherwise O(names added before it).
+    /// Removes a name, in time proportional to its distance from the nearer end.
     ///
+    /// - Parameter next: the node's next sibling.
     /// - Precondition: the name is listed.
-    mutating func remove(_ name: RawSpan, isNewest: Bool) {
-        if isNewest {
-            end -= JuteFields.byteCount(of: name)
-            return
-        }
-        let older = start..<offset(of: name)
-        start += JuteFields.byteCount(of: name)
-        searchedBytes += older.count
-        let offset = start
-        unsafe storage.withUnsafeMutableBytes { all in
-            let place = unsafe UnsafeMutableRawBufferPointer(rebasing: all[offset...])
-            unsafe place.copyMemory(from: UnsafeRawBufferPointer(rebasing: all[older]))
+    mutating func remove(_ name: RawSpan, before next: NodeID, in nodes: borrowing NodeTable) {
+        let size = JuteFields.byteCount(of: name)
+        let (offset, searched) = find(name, before: next, in: nodes)
+        searchedBytes += searched
+        let (older, newer) = (start..<offset, offset + size..<end)
+        if older.count < newer.count {
+            start += size
+            move(older, to: start)
+        } else {
+            end -= size
+            move(newer, to: offset)
         }
     }
 
-    private func offset(of name: RawSpan) -> Int {
-        let all = storage.raw
-        var offset = start
-        while true {
-            let length = unsafe all.unsafeLoadUnaligned(fromByteOffset: offset, as: Int32.self)
-            let end = offset + 4 + Int(length.bigEndian)
-            if all.extracting(offset + 4..<end).isEqual(to: name) { return offset }
-            offset = end
+    private mutating func move(_ names: Range<Int>, to offset: Int) {
+        unsafe storage.withUnsafeMutableBytes { all in
+            let place = unsafe UnsafeMutableRawBufferPointer(rebasing: all[offset...])
+            unsafe place.copyMemory(from: UnsafeRawBufferPointer(rebasing: all[names]))
         }
+    }
+
+    /// Searches from both ends in turn. The names cannot be read backwards, so the distance from
+    /// the end is the size of the later siblings' names.
+    private func find(_ name: RawSpan, before next: NodeID, in nodes: borrowing NodeTable) -> (
+        offset: Int, searchedBytes: Int
+    ) {
+        let all = storage.raw
+        var (front, back, sibling) = (start, end - JuteFields.byteCount(of: name), next)
+        while sibling != .none {
+            for _ in 0..<Self.namesPerSibling {
+                let length = unsafe all.unsafeLoadUnaligned(fromByteOffset: front, as: Int32.self)
+                let end = front + 4 + Int(length.bigEndian)
+                if all.extracting(front + 4..<end).isEqual(to: name) {
+                    return (front, front - start)
+                }
+                front = end
+            }
+            back -= nodes.read(sibling) { JuteFields.byteCount(of: $0.name) }
+            sibling = nodes.read(sibling) { $0.nextSibling }
+        }
+        return (back, front - start)
     }
 }

@@ -66,9 +66,11 @@ struct ListingCache: Sendable {
         byteCount += entries[place].byteCount
     }
 
-    mutating func removeChild(_ name: RawSpan, from parent: NodeID, isNewest: Bool) {
+    mutating func removeChild(
+        _ name: RawSpan, from parent: NodeID, before next: NodeID, in nodes: borrowing NodeTable
+    ) {
         guard let place = place(of: parent) else { return }
-        entries[place].listing?.remove(name, isNewest: isNewest)
+        entries[place].listing?.remove(name, before: next, in: nodes)
         if entries[place].listing?.isWorthKeeping == false { remove(at: place) }
     }
 
