@@ -106,7 +106,11 @@ struct ServiceChecker {
             world.members.allSatisfy({
                 $0.server?.leader?.isDelayed(since: world.now - slowWrite) != true
             }),
-            world.isQuorumOfEachList(world.checker.voters.filter { $0 != slow.index })
+            case let others = world.checker.voters.filter({ $0 != slow.index }),
+            world.isQuorumOfEachList(others),
+            // A leader counts by its own list, which may lack one of the others.
+            slow.role != .leading
+                || slow.membership?.verifier.isQuorum(others.map(Knobs.id)) != false
         else { return nil }
         return slow
     }
