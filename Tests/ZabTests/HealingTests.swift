@@ -64,6 +64,19 @@ struct HealingTests {
         #expect(found == (goesOn ? .quorum : nil))
     }
 
+    @Test(arguments: [(zxid(5, 9), true), (zxid(5, 0), false)])
+    func `only a committed reconfiguration supersedes the last leader's list`(
+        version: Zxid, isSuperseded: Bool
+    ) {
+        var own = LogSummary.complete()
+        own.leaderVoters = servers(1, 2, 3, 4, 5)
+        var bench = PeerBench(1, of: 5, with: own) { $0.mayReconfigure = true }
+        let list = EnsembleConfiguration(voters: servers(1, 2, 4, 5), version: version)
+        bench.hear(5, .complete(upTo: zxid(5, 9)), members: list)
+        #expect(bench.peer.membership.committed.voters == list.voters)
+        #expect(bench.peer.summary.leaderVoters.isEmpty == isSuperseded)
+    }
+
     @Test func `voters that do not know their last leader's list wait for all others`() {
         #expect(basis("cc-e") { $0.leaderVoters = [] } == nil)
         #expect(basis("ccee") { $0.leaderVoters = [] } == .quorum)

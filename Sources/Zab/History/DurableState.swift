@@ -404,6 +404,8 @@ extension DurableState {
     ) -> Bool {
         let isNews = membership.commit(next, overrules: overrules)
         if isNews { announceMembers(into: &effects) }
+        // A quorum of a reconfiguration's voters has all earlier writes, whoever acknowledged them.
+        if isNews, membership.mayChange, next.version.counter > 0 { leaderVoters = [] }
         return isNews
     }
 
