@@ -48,5 +48,6 @@ class MemoryLimit(unittest.TestCase):
         self.set_limit(limit)
         page = admin.Admin(port).ask('/metrics')[2]
         self.assertEqual(limit, float(re.search(r'(?m)^aviary_memory_limit_bytes (\S+)$', page)[1]))
-        self.assertRegex(''.join(doctor.findings(server.hosts, 'memory')), rf'uses \d+ of {round(limit / 2**20)} MiB')
+        mebibytes = (limit + 2**19) // 2**20
+        self.assertRegex(''.join(doctor.findings(server.hosts, 'memory')), rf'uses \d+ of {mebibytes} MiB')
         harness.wait_until(lambda: WARNING in server.log_text(), 60, 'a warning')
