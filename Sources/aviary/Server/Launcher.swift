@@ -24,10 +24,9 @@ enum Launcher {
         let signals = await UnixSignalsSequence(trapping: .sigquit, .sighup, .sigusr1, .sigusr2)
         let listener = Task { await running.answer(signals, logger) }
         defer { listener.cancel() }
-        let reloading = Task { await running.reloadOnRequest(reloader, logger) }
-        defer { reloading.cancel() }
         try await ServerService(
-            configuration: configuration, agent: agent, logger: logger, running: running,
+            configuration: configuration, reloader: reloader, agent: agent, logger: logger,
+            running: running,
             started: started
         ).run(until: UnixSignalsSequence(trapping: .sigterm, .sigint))
     }
@@ -53,7 +52,7 @@ private final class RunningServer: PodServer {
         }
     }
 
-    /// Carries out one reload at a time.
+    /// Carries out one reload at a time, beginning with those that were requested during startup.
     func reloadOnRequest(_ reloader: Reloader, _ logger: Logger) async {
         for await (cause, done) in reloads.stream {
             guard let server = server.withLock({ $0 }) else { continue }
@@ -78,7 +77,7 @@ private final class RunningServer: PodServer {
     /// keeps running.
     func answer(_ signals: UnixSignalsSequence, _ logger: Logger) async {
         for await signal in signals {
-            if signal == .sighup, server.withLock({ $0 != nil }) {
+            if signal == .sighup {
                 reloads.continuation.yield(("SIGHUP", { _ in }))
                 continue
             }
@@ -95,6 +94,7 @@ private final class RunningServer: PodServer {
 
 private struct ServerService {
     let configuration: ServerConfiguration
+    let reloader: Reloader
     let agent: PodAgent?
     let logger: Logger
     let running: RunningServer
@@ -140,6 +140,8 @@ private struct ServerService {
             "Aviary \(AviaryVersion.withCommit) listens on \(places(of: server)), data in "
                 + configuration.dataDir)
         server.announceAdminServer()
+        let reloading = Task { await running.reloadOnRequest(reloader, logger) }
+        defer { reloading.cancel() }
         // The readiness notification does not wait for a quorum: the first member of an ensemble
         // has to start without one.
         notify("READY=1")

@@ -175,6 +175,20 @@ class Process(unittest.TestCase):
         client.create('/after')
         self.assertIsNone(server.process.poll())
 
+    def test_sighup_during_startup_reloads_the_configuration_afterwards(self):
+        server = harness.Server(['initLimit=10', 'syncLimit=5', 'standaloneEnabled=false', 'electionPortBindRetry=0',
+                                 f'server.1=127.0.0.1:{harness.free_port()}:{self.port}'])
+        self.addCleanup(server.stop)
+        (server.data / 'myid').write_text('1')
+        with socket.create_server(('127.0.0.1', self.port)):
+            server.spawn()
+            harness.wait_until(lambda: f':{self.port}' in server.log_text(), what='a warning about the election port')
+            with server.configuration.open('a') as file:
+                file.write('\ntenant.app.path=/app\n')
+            server.process.send_signal(signal.SIGHUP)
+        harness.wait_until(lambda: 'SIGHUP: reloaded' in server.log_text(), what='the reload')
+        harness.wait_until(lambda: 'app_tenant' in server.words('mntr'), what='the new tenant')
+
     def test_a_client_that_is_cut_off_is_in_the_log_with_the_key_to_change(self):
         server = self.running('jute.maxbuffer=2000')
         with socket.create_connection(('127.0.0.1', server.port)) as browser:
