@@ -37,6 +37,9 @@ class ReleasedEnsemble(unittest.TestCase):
     def test_every_member_of_0_5_0_joins_and_serves_the_stored_tree(self):
         self.assert_serves_the_stored_tree(RELEASES / "0-5-0")
 
+    def test_every_member_of_0_6_0_joins_and_serves_the_stored_tree(self):
+        self.assert_serves_the_stored_tree(RELEASES / "0-6-0")
+
     def assert_serves_the_stored_tree(self, release):
         ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
         self.addCleanup(ensemble.stop)
@@ -317,6 +320,10 @@ class RecordingsOf050(RecordingsOf040):
         checks = json.loads(aviary("migrate", "check", out, "--json"))["checks"]
         self.assertIn("login.sasl.app", [each["name"] for each in checks if each["same"]])
         self.assert_serve(self.tree(), server)
+
+
+class RecordingsOf060(RecordingsOf050):
+    release = RELEASES / "0-6-0"
 
 
 @only_aviary
