@@ -97,7 +97,9 @@ struct ConsoleWriting: Sendable {
     // MARK: Deleting
 
     /// A node's descendants, children before their parents.
-    private func paths(below path: Path, _ principal: AdminPrincipal) -> Result<[Path], Refusal> {
+    private func paths(below path: Path, _ principal: AdminPrincipal) -> Result<
+        ([Path], TreeBranch), Refusal
+    > {
         do throws(ZooKeeperError) {
             let branch = try monitor.branch(at: path, for: principal)
             guard let paths = try branch.paths(limit: Self.maximumDeleted) else {
@@ -106,7 +108,7 @@ struct ConsoleWriting: Sendable {
                         "There are more than \(Self.maximumDeleted) nodes below this one. Delete them with: "
                             + "aviary shell deleteall \(path)"))
             }
-            return .success(paths)
+            return .success((paths, branch))
         } catch {
             return .failure(Refusal(Self.sentence(error)))
         }
@@ -118,11 +120,19 @@ struct ConsoleWriting: Sendable {
         init(_ sentence: String) { self.sentence = sentence }
     }
 
-    /// Counts the descendants that deleting a node would remove.
+    /// Counts the descendants that deleting a node would remove, and the ephemeral ones among those
+    /// that the visitor may read.
     func below(_ request: AdminRequest) -> AdminResponse {
         switch paths(below: Path(request.value("path") ?? "/"), request.principal) {
-        case .success(let paths): .json(.object([("count", .number(paths.count))]))
-        case .failure(let refusal): .error(refusal.sentence, .conflict)
+        case .success(let (paths, branch)):
+            var ephemerals = 0
+            _ = branch.walk { path, node in
+                if path != branch.path, node.clientStat.ephemeralOwner != 0 { ephemerals += 1 }
+                return .descend
+            }
+            return .json(
+                .object([("count", .number(paths.count)), ("ephemerals", .number(ephemerals))]))
+        case .failure(let refusal): return .error(refusal.sentence, .conflict)
         }
     }
 
@@ -136,11 +146,11 @@ struct ConsoleWriting: Sendable {
         if count == 0 { return write(.delete, own, request.principal) }
         switch paths(below: path, request.principal) {
         case .failure(let refusal): return .error(refusal.sentence, .conflict)
-        case .success(let paths) where paths.count != count:
+        case .success(let (paths, _)) where paths.count != count:
             return .error(
                 "There are \(paths.count) nodes below it now, and not \(count). Nothing was deleted.",
                 .conflict)
-        case .success(let paths):
+        case .success(let (paths, _)):
             let anyVersion: Int32 = -1
             let requests = paths.map { VersionRequest(path: $0, version: anyVersion) } + [own]
             return write(

@@ -43,6 +43,19 @@ async function begin(path, permission) {
     }
 }
 
+/** Why a text is not JSON; null if it is. */
+function jsonError(plain) {
+    try {
+        JSON.parse(plain.replace(/^\ufeff/, ''));
+        return null;
+    } catch (error) {
+        return error.message;
+    }
+}
+
+/** Only objects and arrays count: a bare number is as likely to be plain text. */
+const isJSON = (plain) => /^\s*[[{]/.test(plain) && !jsonError(plain);
+
 /** Each resolves with whether something was written. */
 export async function editData(path) {
     const node = await begin(path, 'w');
@@ -55,13 +68,21 @@ export async function editData(path) {
     const own = area(found.plain, {'aria-label': 'Data', class: 'data', rows: 16, autofocus: true});
     const theirs = h('div');
     let {version} = node;
+    let stored = found.plain;
+    let warnedText = null;
     return confirm(visible(node.path), [own, theirs], 'Save', async () => {
+        const problem = isJSON(stored) && own.value !== warnedText && jsonError(own.value);
+        if (problem) {
+            warnedText = own.value;
+            throw new Error(`This node holds JSON, and your text is not valid JSON: ${problem}. Save again to write it anyway.`);
+        }
         try {
             await send('set', {path: node.path, data: encode(own.value.replaceAll('\n', found.end)), version});
         } catch (error) {
             const now = await ask('node', {path: node.path, whole: true}).catch(() => null);
             if (!now || now.version === version) throw error;
             version = now.version;
+            stored = text(decode(now.data)) ?? '';
             fill(theirs, h('pre', {class: 'data', 'aria-label': 'Current data'}, text(decode(now.data)) ?? 'Binary data'));
             throw new Error('Somebody has changed this node since you read it, to the text above. '
                 + 'Save again to replace it.');
@@ -101,8 +122,9 @@ export async function deleteNode(path) {
     const node = await begin(path, 'd');
     if (!node) return false;
     let below = 0;
+    let ephemerals = 0;
     try {
-        if (node.children) below = (await ask('below', {path: node.path})).count;
+        if (node.children) ({count: below, ephemerals} = await ask('below', {path: node.path}));
     } catch (error) {
         return notice(visible(node.path), error.message);
     }
@@ -112,8 +134,14 @@ export async function deleteNode(path) {
         if (below && typed.value !== name) throw new Error(`This is not ${name}.`);
         return send('delete', {path: node.path, version: node.version, below});
     };
+    const owned = node.owner
+        ? `This node belongs to the live session ${node.owner}${node.ownerAddress ? ` of ${node.ownerAddress}` : ''}.`
+        : ephemerals > 0 && `${count(ephemerals, 'node')} below it ${ephemerals === 1 ? 'belongs' : 'belong'} to a live session.`;
+    const warning = owned && h('p', {class: 'caution', role: 'alert'},
+        `${owned} If that is a lock or a leadership, another client can take it while the owner still acts on it.`);
     return confirm(`Delete ${visible(node.path)}?`, below ? [
+        warning,
         h('p', {}, `${count(below, 'node')} below it ${below === 1 ? 'goes' : 'go'} with it.`),
         field(`Type ${name} to delete them all`, typed),
-    ] : h('p', {}, 'It has no children.'), below ? `Delete ${count(below + 1, 'node')}` : 'Delete', remove);
+    ] : warning || h('p', {}, 'It has no children.'), below ? `Delete ${count(below + 1, 'node')}` : 'Delete', remove);
 }

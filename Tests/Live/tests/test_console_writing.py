@@ -69,6 +69,38 @@ class InTheBrowser(browser.Browser):
         self.wait_for('1 node added, 1 removed, 0 changed', 'h1')
         self.assertEqual({'/ours', '/theirs'}, set(self.texts('main .change a')))
 
+    def test_it_warns_before_breaking_json_and_before_deleting_a_live_node(self):
+        client = self.start().client(timeout_milliseconds=KEPT_MILLISECONDS)
+        client.create('/app', b'{"first": 1}')
+        client.create('/app/lock', b'held', EPHEMERAL)
+        client.create('/plain', b'unowned')
+        self.open('tree', path='/app')
+        self.wait_for('first', 'pre.data')
+        self.press('e')
+        self.unlock()
+        for old, new, text in (('first', 'second', '["second"]'), ('second', 'third', '["third"'), ('third', 'last', 'last')):
+            self.wait_for(old, 'dialog textarea')
+            self.type(textarea=text)
+            self.submit()
+            if new == 'third':
+                self.wait_for('not valid JSON', 'dialog')
+                self.assertEqual(b'["second"]', data(client, '/app'))
+                self.submit()
+            self.wait_for(new, 'pre.data')
+            self.press('e')
+        self.wait_for('last', 'dialog textarea')
+        for path, value, text in (('/app', 'last', '1 node below it belongs to a live session'),
+                                  ('/plain', 'unowned', 'It has no children.'),
+                                  ('/app/lock', 'held', f'belongs to the live session {client.session[0]:#x}')):
+            self.click('dialog .quiet')
+            self.open('tree', path=path)
+            self.wait_for(value, 'pre.data')
+            self.browser.execute_script(
+                "[...document.querySelectorAll('main button')].find((each) => each.textContent === 'Delete').click()")
+            self.wait_for(text, 'dialog')
+        self.submit()
+        harness.wait_until(lambda: client.call(GET_DATA, rawclient.watch_record('/app/lock')).error)
+
     def test_somebody_logs_in_unlocks_and_edits(self):
         client = self.start().client(timeout_milliseconds=KEPT_MILLISECONDS)
         client.authenticate('digest', 'bob:secret')
