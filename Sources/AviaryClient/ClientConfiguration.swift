@@ -87,6 +87,8 @@ public struct Backoff: Hashable, Sendable {
 public struct AuthCredential: Hashable, Sendable {
     public var scheme: String
     public var credential: [UInt8]
+    /// Where a command found the login, for the error.
+    package var origin: String?
 
     public init(scheme: String, credential: [UInt8]) {
         self.scheme = scheme

@@ -23,14 +23,17 @@ package struct AuthenticatedServers: ParsableArguments {
 
     private func credentials() throws -> [AuthCredential] {
         guard let text = auth ?? Environment[setting: "AVIARY_AUTH"] else { return [] }
+        let origin = auth == nil ? "AVIARY_AUTH" : "--auth"
         let parts = text.split(separator: ":", maxSplits: 1)
         guard parts.count == 2 else {
-            throw ValidationError("write --auth as scheme:credential, as in digest:super:secret")
+            throw ValidationError("write \(origin) as scheme:credential, as in digest:super:secret")
         }
         if parts[0] == "sasl" {
             throw ToolExit.found(
-                "--auth cannot log in with SASL; use --sasl-user and --sasl-password-file")
+                "\(origin) cannot log in with SASL; use --sasl-user and --sasl-password-file")
         }
-        return [AuthCredential(scheme: String(parts[0]), credential: Array(parts[1].utf8))]
+        var login = AuthCredential(scheme: String(parts[0]), credential: Array(parts[1].utf8))
+        login.origin = origin
+        return [login]
     }
 }

@@ -122,7 +122,15 @@ package struct ClientEncryption: ParsableArguments {
             tls.identity?.store.password = Environment[setting: "AVIARY_KEY_PASSWORD"].map(
                 Secret.init)
         }
+        tls.origin = tls.identity.map { "\($0.store.path) (\(certificateOrigin))" }
         return tls
+    }
+
+    private var certificateOrigin: String {
+        if certificateFile != nil { return identity == nil ? "AVIARY_CERT" : "--cert" }
+        if clientConfiguration != nil { return "--client-configuration" }
+        if directory == nil { return ClientProperties.variable }
+        return clientDirectory == nil ? "AVIARY_CLIENT_DIR" : "--client-dir"
     }
 
     private var caFile: String? { authorities ?? variable("AVIARY_CA") }

@@ -22,6 +22,7 @@ extension ClientConfiguration {
 extension SASLCredential {
     /// From a command's options, or Aviary's variables.
     init?(user: String?, passwordFile: String?) throws {
+        let source = user == nil ? "AVIARY_SASL_USER" : "--sasl-user"
         guard let user = user ?? Environment[setting: "AVIARY_SASL_USER"] else {
             if passwordFile == nil { return nil }
             throw ToolExit.unusable("--sasl-password-file needs --sasl-user")
@@ -31,7 +32,8 @@ extension SASLCredential {
                 ?? Environment[setting: "AVIARY_SASL_PASSWORD"]
         else {
             throw ToolExit.unusable(
-                "the SASL user needs --sasl-password-file, or AVIARY_SASL_PASSWORD")
+                "the SASL user needs --sasl-password-file, or AVIARY_SASL_PASSWORD; the user is from \(source)"
+            )
         }
         self.init(user: user, password: password)
         let isPadded = [password.first, password.last].contains { $0?.isWhitespace == true }
@@ -41,7 +43,7 @@ extension SASLCredential {
     }
 
     /// From the client's section of the JAAS file that these Java properties name.
-    init?(jaasOf properties: [String: String]) {
+    init?(jaasOf properties: [String: String], from variable: String) {
         let section = properties["zookeeper.sasl.clientconfig"] ?? "Client"
         guard
             let file = properties["java.security.auth.login.config"].map(LoginModule.path(ofFile:)),
@@ -57,7 +59,7 @@ extension SASLCredential {
             }
             guard values.count == 2 else { return nil }
             self.init(user: values[0], password: values[1])
-            origin = "section \(section) of \(file)"
+            origin = "section \(section) of \(file) (\(variable))"
         } catch {
             writeToStandardError("aviary: \(error); continuing without it\n")
             return nil
@@ -80,7 +82,7 @@ extension SASLCredential {
     static func ofKafka() -> SASLCredential? {
         let properties = KerberosLogin.properties(from: ["KAFKA_OPTS"])
         if properties["zookeeper.sasl.client"]?.lowercased() == "false" { return nil }
-        var login = SASLCredential(jaasOf: properties)
+        var login = SASLCredential(jaasOf: properties, from: "KAFKA_OPTS")
         login?.isTentative = true
         return login
     }

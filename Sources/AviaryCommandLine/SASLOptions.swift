@@ -56,7 +56,9 @@ package struct SASLOptions: ParsableArguments {
         let properties = KerberosLogin.properties(from: [ClientProperties.variable])
         if let kerberos = try credential(properties) { return SASLLogin(kerberos: kerberos) }
         if properties["zookeeper.sasl.client"]?.lowercased() == "false" { return SASLLogin() }
-        var inherited = SASLCredential(jaasOf: properties) ?? .ofImage() ?? .ofKafka()
+        var inherited =
+            SASLCredential(jaasOf: properties, from: ClientProperties.variable) ?? .ofImage()
+            ?? .ofKafka()
         // These sources may be meant for another ensemble.
         inherited?.isOptional = true
         return SASLLogin(password: inherited)
@@ -70,27 +72,40 @@ package struct SASLOptions: ParsableArguments {
             serverPrincipal ?? properties["zookeeper.server.principal"]
             ?? "\(service)/_HOST\(realm)"
         if let file = properties["java.security.krb5.conf"], Environment["KRB5_CONFIG"] != file {
-            KerberosCredential.useConfiguration(file: try existing(file))
+            KerberosCredential.useConfiguration(
+                file: try existing(file, from: ClientProperties.variable))
         }
         return credential
     }
 
     private func login(_ properties: [String: String]) throws -> KerberosCredential? {
-        if let keytab { return .keytab(try existing(keytab), principal: principal) }
-        if usesTicketCache { return .ticketCache(principal: principal) }
-        guard let login = try jaasLogin(properties) else {
-            return principal ?? serverPrincipal == nil ? nil : .ticketCache(principal: principal)
+        var credential = KerberosCredential.ticketCache(principal: principal)
+        let origin: String
+        if let keytab {
+            origin = "--keytab"
+            credential = .keytab(try existing(keytab, from: origin), principal: principal)
+        } else if usesTicketCache {
+            origin = "--kerberos"
+        } else if let (login, place) = try jaasLogin(properties) {
+            let principal = principal ?? login.principal
+            origin = place
+            credential =
+                login.prefersKeytab
+                ? .keytab(try existing(login.keytab, from: origin), principal: principal)
+                : .ticketCache(login.ticketCache, principal: principal)
+        } else {
+            if principal ?? serverPrincipal == nil { return nil }
+            origin = principal == nil ? "--server-principal" : "--principal"
         }
-        let principal = principal ?? login.principal
-        guard login.prefersKeytab else {
-            return .ticketCache(login.ticketCache, principal: principal)
-        }
-        return .keytab(try existing(login.keytab), principal: principal)
+        credential.origin = origin
+        return credential
     }
 
     /// Source: ZooKeeperSaslClient, ZooKeeper 3.9.5, which also continues if it cannot read the
     /// file.
-    private func jaasLogin(_ properties: [String: String]) throws -> KerberosLogin? {
+    private func jaasLogin(_ properties: [String: String]) throws -> (
+        KerberosLogin, origin: String
+    )? {
         guard
             let file = properties["java.security.auth.login.config"].map(LoginModule.path(ofFile:)),
             properties["zookeeper.sasl.client"]?.lowercased() != "false"
@@ -110,18 +125,22 @@ package struct SASLOptions: ParsableArguments {
                     + "names; continuing without it\n")
         }
         guard text.contains(KerberosLogin.module) else { return nil }
+        let section = properties["zookeeper.sasl.clientconfig"] ?? "Client"
+        let origin = "section \(section) of \(file) (\(ClientProperties.variable))"
         do {
-            return try KerberosLogin(
-                section: properties["zookeeper.sasl.clientconfig"] ?? "Client", jaas: text,
-                file: file, properties: properties)
+            let login: KerberosLogin? = try KerberosLogin(
+                section: section, jaas: text, file: file, properties: properties)
+            return login.map { ($0, origin) }
         } catch {
-            throw ToolExit.unusable(error.description)
+            throw ToolExit.unusable("\(error.description); the SASL login is from \(origin)")
         }
     }
 
     /// Checks that the file exists, because the Kerberos library does not report a missing file.
-    private func existing(_ file: String) throws -> String {
-        guard Files.exists(file) else { throw ToolExit.unusable("\(file): there is no such file") }
+    private func existing(_ file: String, from origin: String) throws -> String {
+        guard Files.exists(file) else {
+            throw ToolExit.unusable("\(file): there is no such file; it is named by \(origin)")
+        }
         return file
     }
 }

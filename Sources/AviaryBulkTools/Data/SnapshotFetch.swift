@@ -61,7 +61,10 @@ enum SnapshotFetch {
             let line = Path.shown(Array(bytes[..<end]))
             let prefix = "snapshot 0x"
             guard line.hasPrefix(prefix), let zxid = UInt64(line.dropFirst(prefix.count), radix: 16)
-            else { throw StorageError(.failed, "\(server) refused the backup: \(line)") }
+            else {
+                throw StorageError(
+                    .failed, "\(server) refused the backup: \(line)\(connection.loginNote)")
+            }
             return (zxid, Array(bytes[(end + 1)...]))
         }
         throw StorageError(

@@ -58,7 +58,7 @@
             guard let failure = error as? TLSFailure ?? TLSFailure(explaining: error) else {
                 return nil
             }
-            self = .insecure(failure.description)
+            self = .insecure(failure.description, isLogin: failure.cause == .ownCertificate)
         }
     }
 #endif

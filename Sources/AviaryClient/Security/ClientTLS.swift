@@ -18,6 +18,8 @@
         public var identity: Source?
         /// Whether to verify that a server's certificate matches the host in the connect string.
         public var checksHost = true
+        /// Where a command found the certificate, for the error.
+        package var origin: String?
 
         public init(authorities: Source? = nil, identity: Source? = nil) {
             self.authorities = authorities

@@ -14,6 +14,8 @@ public struct KerberosCredential: Hashable, Sendable {
     /// in lower case and without a DNS lookup.
     public var serverPrincipal = "zookeeper/_HOST"
     let source: KerberosTickets.Source
+    /// Where a command found the login, for the error.
+    package var origin: String?
 
     /// Fetches tickets with a key from a keytab, and fetches new tickets when they expire.
     ///

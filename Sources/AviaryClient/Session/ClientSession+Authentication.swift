@@ -4,6 +4,15 @@ import DequeModule
 import NIOCore
 
 extension ClientSession {
+    var origins: LoginOrigins { LoginOrigins(settings.configuration) }
+
+    /// - Parameter origin: one of `origins`. Without it, the error has its usual explanation.
+    mutating func failLogin(
+        _ reason: String = "the server does not accept the credentials", origin: String
+    ) {
+        end(.authenticationFailed, detail: origin.isEmpty ? nil : reason + origin)
+    }
+
     /// Auth replies may overtake other replies, but arrive in order among themselves.
     mutating func receiveCredentialReply(_ header: ReplyHeader) throws(WireError) {
         guard let request = sentCredentials.popFirst(), let sentAt = departures.first?.time else {
@@ -16,7 +25,7 @@ extension ClientSession {
         }
         // The server closes the connection after a failed auth, and would reject the credential on
         // every reconnect, so end the session.
-        if header.error != 0 { end(.authenticationFailed) }
+        if header.error != 0 { failLogin(origin: isNew ? "" : origins.auth) }
     }
 
     mutating func beginSASL(at now: NIODeadline) {
@@ -51,8 +60,7 @@ extension ClientSession {
     private mutating func failSASL(at now: NIODeadline) {
         let login = settings.configuration.sasl
         guard login?.isTentative == true, !hasBeenConnected else {
-            return end(
-                .authenticationFailed, detail: login?.origin.map { "the SASL login is from \($0)" })
+            return failLogin(origin: origins.sasl)
         }
         (settings.configuration.sasl, isKnownToQuorum) = (nil, false)
         lose(.closed, at: now)

@@ -84,7 +84,7 @@ extension ClientSession {
             failQueued(.connectionLost)
         } else {
             failSent(.connectionLost)
-            hosts.failed(failure)
+            hosts.failed(origins.explain(failure))
         }
         phase = .waiting(until: now + hosts.pause(using: &random))
     }

@@ -51,7 +51,7 @@ extension ClientSession {
         guard header.error == 0 else {
             return end(
                 .authenticationFailed,
-                detail: "\(hosts.current) refused \(login); its log says why")
+                detail: "\(hosts.current) refused \(login); its log says why\(origins.sasl)")
         }
         let token = try reader.readBuffer()
         if kerberos == .awaitingVerdict {
@@ -62,7 +62,7 @@ extension ClientSession {
         } else {
             end(
                 .authenticationFailed,
-                detail: "\(hosts.current) ignored \(login); does it have Kerberos?")
+                detail: "\(hosts.current) ignored \(login)\(origins.sasl); does it have Kerberos?")
         }
     }
 }

@@ -132,7 +132,7 @@ extension ClientSession {
     /// Handles error codes that end the session.
     private mutating func obey(_ error: Int32) {
         if error == ZooKeeperError.sessionClosedRequireAuth.rawValue {
-            end(.authenticationFailed)
+            failLogin("the server requires another login", origin: origins.all)
         } else if error == ZooKeeperError.sessionExpired.rawValue {
             // The session could still survive, if the leader fails before it commits the expiry.
             // End it anyway: a caller that gets this error assumes that its ephemeral nodes are

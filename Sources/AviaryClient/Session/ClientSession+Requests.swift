@@ -309,7 +309,7 @@ extension ClientSession {
     mutating func failSent(_ code: ClientError.Code, blame: String? = nil) {
         var blame = blame
         while let request = sent.popFirst() {
-            let detail = blame.take()
+            let detail = blame.take() ?? endingDetail
             guard let ticket = request.ticket else { continue }
             let wasTaken = request.position <= takenThrough
             let outcome: ClientError.Outcome =

@@ -13,6 +13,7 @@ package struct WordClient: Sendable {
     package private(set) var transport = Transport.tcp
     private var sasl: SASLInitiator?
     private var login = WordLogin()
+    private var origins = LoginOrigins(ClientConfiguration())
 
     private struct Arguments: Encodable {
         let query: (any Encodable)?
@@ -32,6 +33,9 @@ package struct WordClient: Sendable {
             "\($0.scheme):\(String(decoding: $0.credential, as: UTF8.self))"
         }
         sasl = SASLInitiator(client)
+        var used = client
+        if sasl == nil { used.sasl = nil }
+        origins = LoginOrigins(used)
         do throws(ClientError) {
             if let tls = client.tls { transport = try .tls(tls) }
         } catch {
@@ -48,15 +52,16 @@ package struct WordClient: Sendable {
     ) async throws(WordFailure) -> WordConnection {
         var login = login
         var connection = try await WordConnection.open(
-            host, over: transport, silenceLimit: silenceLimit)
+            host, over: transport, silenceLimit: silenceLimit, origins: origins)
         do {
             if let sasl { try await Self.logIn(sasl, at: host, on: connection) }
         } catch {
             connection.close()
-            guard WordFailure(error) == .connection(.closed) else { throw WordFailure(error) }
+            let failure = WordFailure(error, origins)
+            guard failure == .connection(.closed) else { throw failure }
             // Earlier releases hang up on SASL, and may answer without it.
             connection = try await WordConnection.open(
-                host, over: transport, silenceLimit: silenceLimit)
+                host, over: transport, silenceLimit: silenceLimit, origins: origins)
             (connection.lacksSASL, login.saslOmitted) = (true, true)
         }
         let arguments = jsonLine(Arguments(query: query, login: login))
@@ -86,14 +91,17 @@ package struct WordClient: Sendable {
     package func reply(to word: OwnWord, _ query: (any Encodable)? = nil, at host: Host)
         async throws(WordFailure) -> WordReply?
     {
-        let text = try await answer(to: word, query, at: host, silenceLimit: .seconds(10)).text
-        return try? JSONDecoder().decode(WordReply.self, from: Data(text.utf8))
+        let (text, note) = try await answer(to: word, query, at: host, silenceLimit: .seconds(10))
+        var reply = try? JSONDecoder().decode(WordReply.self, from: Data(text.utf8))
+        if reply?.isDenied == true { reply?.error? += note }
+        return reply
     }
 
     private static func logIn(_ sasl: SASLInitiator, at host: Host, on connection: WordConnection)
         async throws
     {
         var sasl = sasl
+        let origin = connection.origins.sasl
         var token = try await sasl.firstToken(for: host)
         while true {
             connection.send(SASLWord.request(token))
@@ -102,15 +110,16 @@ package struct WordClient: Sendable {
             case .challenge: token = try await sasl.token(after: answer)
             case .authenticated:
                 if sasl.accepts(proof: answer) { return }
-                throw WordFailure.login("has not proven its identity in the SASL login")
+                throw WordFailure.login("has not proven its identity in the SASL login" + origin)
             case .ignored:
                 if sasl.isOptional { return }
                 throw WordFailure.login(
-                    "ignored the SASL login; check the login, and that the server has SASL")
+                    "ignored the SASL login; check the login, and that the server has SASL" + origin
+                )
             case .refused:
                 sasl.reportRefusal()
                 throw WordFailure.login(
-                    "refused the SASL login; check the user and its password or ticket")
+                    "refused the SASL login; check the user and its password or ticket" + origin)
             case .busy: throw WordFailure.busy
             }
         }

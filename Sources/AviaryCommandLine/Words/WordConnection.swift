@@ -9,11 +9,12 @@ package struct WordConnection: Sendable {
     private let inbox: NIOLoopBound<Inbox>
     /// A server that is silent for this long is given up.
     private let silenceLimit: TimeAmount
+    let origins: LoginOrigins
     /// Whether the server hung up on a SASL login, so that the word was sent without it.
     package var lacksSASL = false
 
     package static func open(
-        _ host: Host, over transport: Transport, silenceLimit: TimeAmount
+        _ host: Host, over transport: Transport, silenceLimit: TimeAmount, origins: LoginOrigins
     ) async throws(WordFailure) -> WordConnection {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         do {
@@ -28,10 +29,10 @@ package struct WordConnection: Sendable {
                 try channel.pipeline.syncOperations.addHandler(inbox)
                 return WordConnection(
                     channel: channel, inbox: NIOLoopBound(inbox, eventLoop: loop),
-                    silenceLimit: silenceLimit)
+                    silenceLimit: silenceLimit, origins: origins)
             }.get()
         } catch {
-            throw WordFailure(error)
+            throw WordFailure(error, origins)
         }
     }
 
@@ -44,7 +45,7 @@ package struct WordConnection: Sendable {
                 inbox.value.next(on: channel, within: silenceLimit)
             }.get()
         } catch {
-            throw WordFailure(error)
+            throw WordFailure(error, origins)
         }
     }
 
@@ -60,9 +61,10 @@ package struct WordConnection: Sendable {
 
     /// The text to add to the server's refusal.
     package var loginNote: String {
-        lacksSASL
-            ? "; this server runs an earlier release, which takes only --auth or a certificate here"
-            : ""
+        origins.all
+            + (lacksSASL
+                ? "; this server runs an earlier release, which takes only --auth or a certificate here"
+                : "")
     }
 
     package func close() { channel.close(promise: nil) }

@@ -8,15 +8,16 @@ package enum WordFailure: Error, Equatable, CustomStringConvertible {
     case login(String)
     case busy
 
-    package init(_ error: any Error) {
+    package init(_ error: any Error, _ origins: LoginOrigins) {
         if let failure = error as? WordFailure {
             self = failure
         } else if let failure = error as? TLSFailure ?? TLSFailure(explaining: error),
             failure.cause == .ownCertificate
         {
-            self = .login(failure.description)
+            self = .login(failure.description + origins.certificate)
         } else {
-            self = .connection(error as? ConnectionFailure ?? ConnectionFailure(error))
+            self = .connection(
+                origins.explain(error as? ConnectionFailure ?? ConnectionFailure(error)))
         }
     }
 

@@ -27,6 +27,8 @@ package struct WordLogin: Codable, Sendable {
 package struct WordReply: Codable, Sendable {
     /// Why nothing was done.
     package var error: String?
+    /// Whether the error is about the caller's login.
+    package var isDenied: Bool?
     package var connectionsShed: Int?
     /// The changed keys that a reload cannot apply.
     package var restartKeys: [String]?

@@ -97,7 +97,9 @@ extension FourLetterWords {
         do {
             return try request.authorizedCaller(monitor, auditing: operation)
         } catch {
-            refuse(Self.line(WordReply(error: error.message)))
+            var reply = WordReply(error: error.message)
+            reply.isDenied = true
+            refuse(Self.line(reply))
             return nil
         }
     }

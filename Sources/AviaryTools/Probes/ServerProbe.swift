@@ -151,8 +151,8 @@ struct ServerProbe: Sendable {
             if MemberSample.isRefusal(answer) {
                 let reason =
                     answer.split(separator: "\n").dropFirst().first
-                    ?? "log in as an administrator, or add load to its 4lw.commands.whitelist\(note)"
-                return .problem("refuses; \(reason.prefix(1000))")
+                    ?? "log in as an administrator, or add load to its 4lw.commands.whitelist"
+                return .problem("refuses; \(reason.prefix(1000))\(note)")
             }
             if answer.last == "\n" {
                 return .problem("answers: \(answer.prefix(200).prefix { $0 != "\n" })")
