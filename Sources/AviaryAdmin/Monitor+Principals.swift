@@ -28,7 +28,7 @@ extension Monitor {
     /// Hides metrics labelled with top-level node names from visitors who may not list `/`.
     func metricFilter(for principal: AdminPrincipal) -> (Metric) -> Bool {
         // A scraper may call the server by any name.
-        var scraper = principal.caller
+        var scraper = principal.monitoring(self).caller
         scraper.distrust = nil
         let mayListRoot = isVisible(.root, to: principal, mayBrowse: permits(.browse, by: scraper))
         return { mayListRoot || !$0.name.hasSuffix("_per_namespace") }

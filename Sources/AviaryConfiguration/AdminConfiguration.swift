@@ -1,7 +1,15 @@
 import AviaryTLS
+import Zab
 
 /// The settings of the admin and metrics HTTP servers.
 package struct AdminConfiguration: Sendable, Hashable {
+    /// Overrides the rule that the admin port shows nodes to the callers that a client port admits.
+    package enum NodeAccess: String, CaseIterable, Sendable {
+        case closed, open
+
+        package static let key = "admin.nodeAccess"
+    }
+
     package var isEnabled = true
     /// The address to listen on; nil means loopback only.
     ///
@@ -28,6 +36,7 @@ package struct AdminConfiguration: Sendable, Hashable {
     package var rateLimitMilliseconds = 300
     package var isConsoleReadOnly = false
     package var exposesPaths = false
+    package var nodeAccess: NodeAccess?
     /// `metricsProvider.className`. The Prometheus provider serves metrics on a separate port.
     package var metricsProvider: String?
     package var metricsHost = "0.0.0.0"
@@ -42,6 +51,15 @@ package struct AdminConfiguration: Sendable, Hashable {
     package static let defaultPort = 8080
     package static let prometheusProvider =
         "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
+
+    package var isOpenToOtherHosts: Bool {
+        isEnabled && address.map { HostText.isLoopback(canonical: HostText.canonical($0)) } == false
+    }
+
+    var nodeAccessText: String {
+        get { nodeAccess?.rawValue ?? "" }
+        set { nodeAccess = NodeAccess(rawValue: newValue) }
+    }
 
     /// Source: PrometheusMetricsProvider, ZooKeeper 3.9.5.
     package var servesMetricsApart: Bool {

@@ -124,13 +124,16 @@ extension ConfigurationKey {
         "skipACL": "no", "sessionRequireClientSASLAuth": "true", "enforce.auth.enabled": "true",
         "audit.enable": "true", "DigestAuthenticationProvider.enabled": "false",
         "allowSaslFailedClients": "false",
-        "admin.enableServer": "false",
+        "admin.enableServer": "false", AdminConfiguration.NodeAccess.key: "closed",
     ]
 
     private static let protective = Set(
         (security + clientEncryption + memberEncryption + kerberos + memberKerberos
             + metricsEncryption).map(\.name)
-            + ["admin.forceHttps", "admin.needClientAuth", "admin.serverAddress", "audit.enable"])
+            + [
+                "admin.forceHttps", "admin.needClientAuth", "admin.serverAddress", "audit.enable",
+                AdminConfiguration.NodeAccess.key,
+            ])
 
     /// The key that matches `name` if case is ignored.
     static func name(meantBy name: String) -> String? {

@@ -7,6 +7,7 @@ extension ServerConfiguration {
     package mutating func reload(from new: ServerConfiguration) -> [String] {
         core.tenants = new.core.tenants
         privileges = new.privileges
+        admin.nodeAccess = new.admin.nodeAccess
         minimumLogLevel = new.minimumLogLevel
         origins.entries =
             origins.entries.filter { !Self.isReloadable($0.key) }
@@ -26,7 +27,8 @@ extension ServerConfiguration {
     package var administratorCount: Int? { privileges.administrators?.count }
 
     private static func isReloadable(_ key: String) -> Bool {
-        ["minimumLogLevel", "administrators"].contains(key) || key.hasPrefix("tenant.")
+        ["minimumLogLevel", "administrators", AdminConfiguration.NodeAccess.key].contains(key)
+            || key.hasPrefix("tenant.")
             || key.hasPrefix("feed.")
     }
 }

@@ -51,7 +51,19 @@ extension DoctorCheck {
     }
 
     private static let openAdminPort = DoctorCheck.ofValues("open-admin-port") { member, _ in
-        guard member.now.value("admin_port_claimable") == 1 else { return nil }
+        let isClaimable = member.now.value("admin_port_claimable") == 1
+        if member.now.value("admin_port_exposed") == 1 {
+            return (
+                .serious,
+                "The admin port of \(member.name) shows nodes to other hosts, even to those that a firewall keeps from the client port."
+                    + (isClaimable
+                        ? " A client can also add itself to the ACL of /, and then read all data there."
+                        : ""),
+                "Set admin.nodeAccess=closed\(isClaimable ? " and administrators= (empty, or with their identities)" : "") in zoo.cfg, "
+                    + "and reload. Only administrators and grantees then see nodes there; see administrators.md."
+            )
+        }
+        guard isClaimable else { return nil }
         return (
             .serious,
             "A client on another host can add itself to the ACL of /, and then read all data on the admin port of \(member.name).",

@@ -157,7 +157,10 @@ package struct Server: Sendable {
     package var monitor: Monitor { words.monitor }
 
     /// Call after the client port has been announced.
-    package func announceAdminServer() { admin?.announce() }
+    package func announceAdminServer() {
+        admin?.announce()
+        if let warning = monitor.exposureWarning { logger.warning("\(warning)") }
+    }
 
     /// Accepts Kerberos logins from these hosts before they are members, if the principal has this
     /// server's service name and realm. An ensemble with one voter needs this to grow, because the

@@ -347,6 +347,7 @@ final class ServerDriver: Sendable {
     /// This server's last logged zxid when it most recently won an election in which writes may
     /// have been lost; nil if it has won no such election.
     var possibleLoss: Zxid? { lastLoss.withLock { $0 } }
+    func clearPossibleLoss() { lastLoss.withLock { $0 = nil } }
 
     var diskStatistics: DiskStatistics { disk.statistics }
     var isLogWritable: Bool { disk.isLogWritable }
@@ -359,7 +360,6 @@ final class ServerDriver: Sendable {
     func resetStatistics() {
         enter { core, _, _ in core.resetStatistics() }
         state.withLock { $0.pauses = Distribution() }
-        lastLoss.withLock { $0 = nil }
         learnerQueues.reset()
         ports.withLock { $0.reset() }
         disk.resetStatistics()

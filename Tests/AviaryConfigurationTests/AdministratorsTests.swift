@@ -35,6 +35,39 @@ struct AdministratorsTests {
         }
     }
 
+    private func warnings(_ line: String) throws -> [ConfigurationWarning] {
+        try ZooCfg.parse(
+            "dataDir=/data\nclientPort=2181\n\(line)", file: "zoo.cfg", readFile: { _ in "" }
+        ).1
+    }
+
+    @Test(arguments: [
+        #"sasl:"ops""#, "sasl:ops bob", "sasl:ops\t# on call", "sasl:ops\u{a0}", "sasl:${ADMIN}",
+        "x509:CN=ops,O=shop:cdrwa", "x509:EMAILADDRESS=a@b,CN=ops",
+    ])
+    func `a doubtful administrator gets a warning, and the key counts as set`(value: String) throws
+    {
+        #expect(try warnings("administrators=\(value)").map(\.isAdvisory) == [true])
+        #expect(try configuration("administrators=\(value)").administratorCount == 1)
+    }
+
+    @Test(arguments: [
+        "https://zk.test", "zk.test/", #""zk.test""#, "*.test", "['zk.test']", "# not zk.test",
+    ])
+    func `what is no host name gets a warning, and the key counts as set`(value: String) throws {
+        let line = "admin.hostNames=\(value)"
+        #expect(try warnings(line).map(\.isAdvisory) == [true])
+        #expect(try configuration(line).admin.hostNames.map { HostNameList($0).names } == [])
+    }
+
+    @Test(arguments: [
+        #"administrators=sasl:o'neil;sasl:HOST$@A.B;sasl:zk/a.b@C;x509:CN=Jo Ng,O=Shop\\, Inc."#,
+        "admin.hostNames=a, ZK_1.Example.com.;zk:8443 [::1]:80 10.0.0.1",
+    ])
+    func `unusual but valid names get no warning`(line: String) throws {
+        #expect(try warnings(line).isEmpty)
+    }
+
     @Test
     func `the admin port is claimable only if it and the root are open, and the key is not set`()
         throws

@@ -17,7 +17,7 @@ extension AdminCommands {
     }
 
     func dump(for principal: AdminPrincipal) -> Answer {
-        let ephemerals = monitor.ephemerals(for: principal)
+        let ephemerals = monitor.ephemerals(for: principal.monitoring(monitor))
         let sessions = monitor.read { $0.sessionsSnapshot }
         let (due, learnerSessions) = (sessions.dueTimes, sessions.learnerSessions)
         var times: Members = due.map { at, sessions in ("\(at)", Self.list(sessions)) }
@@ -44,7 +44,7 @@ extension AdminCommands {
     }
 
     func watches(for principal: AdminPrincipal) -> Answer {
-        let watches = monitor.watches(for: principal)
+        let watches = monitor.watches(for: principal.monitoring(monitor))
         var paths: [SessionID: [Path]] = [:]
         for (path, sessions) in watches {
             for session in sessions { paths[session, default: []].append(path) }
@@ -56,7 +56,7 @@ extension AdminCommands {
     }
 
     func watchesByPath(for principal: AdminPrincipal) -> Answer {
-        let watches = monitor.watches(for: principal)
+        let watches = monitor.watches(for: principal.monitoring(monitor))
         let members = watches.map { ("\($0)", Self.list($1)) }
         return .members([("path_to_session_ids", .object(members))])
     }

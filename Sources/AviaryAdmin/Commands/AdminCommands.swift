@@ -89,8 +89,11 @@ struct AdminCommands: Sendable {
             commands.monitor.traceMask.withLock { $0 = mask }
             return .members([("tracemask", .integer(mask))])
         },
-        Command("stat_reset", "srst") { commands, _ in
+        Command("stat_reset", "srst") { commands, request in
             commands.monitor.reset()
+            if commands.monitor.permits(.clearLossReport, by: request.principal.caller) {
+                commands.monitor.clearPossibleLoss()
+            }
             return .members([])
         },
         Command("stats", "stat") { commands, _ in

@@ -68,9 +68,10 @@ struct ConsoleAccounts: Sendable {
     private func json(of principal: AdminPrincipal, _ request: AdminRequest) -> AdminJSON {
         let names = principal.login?.identities ?? []
         let isAdministrator = monitor.permits(.seePrivate, by: principal.caller)
-        let nodeCount = monitor.read { core in core.nodeCount(naming: names) }
         let snapshot = monitor.permits(.downloadSnapshot, by: principal.caller)
         let hidden = monitor.refusal(to: .browse, by: principal.caller)?.message
+        // The count would confirm an outsider's guess of a password.
+        let nodeCount = hidden == nil ? monitor.read { $0.nodeCount(naming: names) } : 0
         return .object([
             ("user", (principal.login?.user).map { AdminJSON.string($0) } ?? .null),
             ("mayUnlockAnonymously", .bool(mayUnlockAnonymously(request))),
@@ -147,7 +148,7 @@ struct ConsoleAccounts: Sendable {
         if isSASLUser != nil || isDigestUser != nil {
             let attempt = LoginAttempt(
                 scheme: isSASLUser == nil ? "digest" : "sasl", user: ByteString(user),
-                from: request.remote)
+                credential: ByteString("\(user):\(password)"), from: request.remote)
             guard monitor.admit(attempt, isCorrect: isCorrect) else { return .throttled }
         }
         let identities = (digest ?? []).adding(

@@ -35,6 +35,7 @@ final class AdminHandler: ChannelDuplexHandler {
     private var version = HTTPVersion.http1_1
     private var isKeptAlive = true
     private var deadline: Scheduled<Void>?
+    private var arrival: Caller.Arrival
     private var isEncrypted = false
     private var certificate: String?
     private var isGuest = false
@@ -44,6 +45,7 @@ final class AdminHandler: ChannelDuplexHandler {
         self.routes = routes
         self.limits = limits
         remote = RemoteAddress(channel.remoteAddress)
+        arrival = Caller.Arrival(at: RemoteAddress(channel.localAddress))
     }
 
     var isAdministrators: Bool { request?.principal.isAdministrator ?? false }
@@ -51,7 +53,8 @@ final class AdminHandler: ChannelDuplexHandler {
     /// Marks the connection as encrypted.
     ///
     /// Records the client's certificate; see `AdminRequest`.
-    func secured(certificate name: String?, isGuest: Bool) {
+    func secured(certificate name: String?, isGuest: Bool, isClient: Bool) {
+        arrival.hasClientCertificate = isClient
         self.isGuest = isGuest
         isEncrypted = true
         certificate = name
@@ -109,6 +112,7 @@ final class AdminHandler: ChannelDuplexHandler {
         limits.touch(self)
         var request = AdminRequest(head)
         request.remote = remote
+        request.arrival = arrival
         request.isEncrypted = isEncrypted
         request.certificate = certificate
         request.isGuest = isGuest

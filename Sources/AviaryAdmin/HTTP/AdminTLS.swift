@@ -13,7 +13,7 @@ struct AdminTLS: Sendable {
     /// Whether a certificate's subject is a ZooKeeper identity. False for metrics scrapers, whose
     /// CA is not trusted to identify clients.
     private var identifiesClients = true
-    /// The client port's context, if this port trusts other CAs.
+    /// The client port's context.
     private var clients: TLSContext?
 
     /// Returns nil if the admin port does not use TLS.
@@ -25,7 +25,7 @@ struct AdminTLS: Sendable {
         _ logger: Logger
     ) throws(LaunchError) {
         guard let side = configuration.adminKeys else { return nil }
-        self.clients = side == .members ? clients : nil
+        self.clients = clients
         isForced = configuration.admin.forcesHTTPS
         let hasOneTrustStore =
             side != .members || clients == nil || Self.guests(in: configuration).isEmpty
@@ -69,7 +69,11 @@ struct AdminTLS: Sendable {
             }
             let detector = try channel.pipeline.syncOperations.handler(type: FirstByte.self)
             var expectation = TLSExpectation(roles: [.client])
-            expectation.guests = clients.map { (Self.guests(in: monitor.currentSettings), $0) }
+            if monitor.settings.adminKeys == .members {
+                expectation.guests = clients.map { (Self.guests(in: monitor.currentSettings), $0) }
+            }
+            let checksAddress = monitor.settings.encryption.clients.clientHostnameVerification
+            let names = checksAddress ? ["\(handler.remote.host)"] : nil
             try context.accept(
                 channel, at: .after(detector), expecting: expectation, within: .seconds(10)
             ) {
@@ -77,7 +81,9 @@ struct AdminTLS: Sendable {
                 case .success(let peer):
                     handler.secured(
                         certificate: identifiesClients ? peer?.name : nil,
-                        isGuest: peer?.isGuest == true)
+                        isGuest: peer?.isGuest == true,
+                        isClient: peer.flatMap { clients?.adopt($0, on: channel, names: names) }
+                            == true)
                 case .failure(let failure):
                     guard failure.isRefusal else { return }
                     monitor.countRefusedCredential()

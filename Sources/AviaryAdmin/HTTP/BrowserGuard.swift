@@ -26,7 +26,7 @@ struct BrowserGuard: Sendable {
     }
 
     static func advice(onForeign host: String) -> String {
-        "\(name(in: host).prefix(256)) is not a configured name of this server. Log in as a user that "
+        "\(HostNameList.name(in: host).prefix(256)) is not a configured name of this server. Log in as a user that "
             + "it knows, use its address, or add the name to admin.hostNames."
     }
 
@@ -72,28 +72,21 @@ struct BrowserGuard: Sendable {
 
     /// - Parameter host: a host, with or without a port.
     private func isOwn(_ host: String) -> Bool {
-        let name = Self.name(in: host)
+        let name = HostNameList.name(in: host)
         return name == "localhost" || name.hasSuffix(".localhost") || names.contains(name)
             || (try? SocketAddress(ipAddress: name, port: 0)) != nil
-    }
-
-    private static func name(in host: String) -> String {
-        let name =
-            host.first == "[" ? host.dropFirst().prefix { $0 != "]" } : host.prefix { $0 != ":" }
-        return name.dropLast(name.last == "." ? 1 : 0).lowercased()
     }
 }
 
 extension BrowserGuard {
     init(isLocal: Bool, _ configuration: ServerConfiguration) {
-        let listed = configuration.admin.hostNames?.split { ",;".contains($0) || $0.isWhitespace }
-            .map(String.init)
+        let listed = configuration.admin.hostNames.map { HostNameList($0).names }
         let member = configuration.ensemble?.member(configuration.core.server)
         let others = [
             configuration.admin.address, configuration.clientPortAddress,
             configuration.encryption.secureClientPortAddress, Environment.machine.host,
         ].compactMap(\.self)
         let names: [String] = (listed ?? []) + (member?.addresses.map(\.host) ?? []) + others
-        self.init(isLocal: isLocal, names: names.map(Self.name), hasAllNames: listed != nil)
+        self.init(isLocal: isLocal, names: names.map(HostNameList.name), hasAllNames: listed != nil)
     }
 }

@@ -19,6 +19,7 @@ struct AdminPrincipal: Sendable {
     fileprivate(set) var refusalOfNodes: String?
     /// See the same properties of `Caller`.
     fileprivate var honorsRootACL = true
+    fileprivate var arrival: Caller.Arrival?
     fileprivate var distrust: String?
     fileprivate var loginAdvice: String?
 
@@ -41,8 +42,18 @@ struct AdminPrincipal: Sendable {
         return login == nil ? ("Log in first.", .unauthorized) : nil
     }
 
+    /// The visitor as metrics and Apache's commands see it. They are meant for hosts that are not
+    /// clients, so only logins and ACLs limit the paths in them.
+    func monitoring(_ monitor: Monitor) -> AdminPrincipal {
+        var principal = self
+        principal.arrival = nil
+        principal.refusalOfNodes = monitor.refusal(to: .browse, by: principal.caller)?.message
+        return principal
+    }
+
     var caller: Caller {
         var caller = Caller(remote: remote, identities: identities)
+        caller.arrival = arrival
         caller.honorsRootACL = honorsRootACL
         caller.distrust = login == nil ? distrust : nil
         caller.loginAdvice = loginAdvice
@@ -58,6 +69,7 @@ struct HTTPAuthenticator: Sendable {
 
     func principal(of request: AdminRequest) throws(AdminResponse) -> AdminPrincipal {
         var principal = AdminPrincipal(request.remote)
+        principal.arrival = request.arrival
         if let name = request.certificate {
             principal.own += monitor.read { core in
                 core.identities(ofCertificate: ByteString(name))

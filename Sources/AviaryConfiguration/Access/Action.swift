@@ -5,12 +5,13 @@
 package enum Action: CaseIterable, Sendable {
     case monitor, sendListedWord, browse, edit, seeLoad, diagnose, seePrivate, follow, backUp
     case downloadSnapshot, restore, seeHistory, closeSession, shed, reload, changeMembers
+    case clearLossReport
 
     /// The callers that may do an action. The raw values are the manual's words.
     package enum Callers: String, Sendable {
         case anyone
         case whitelist = "anyone, if whitelisted"
-        /// Those who have a login that sessions need, if any. ACLs apply.
+        /// Those who could open a session. ACLs apply.
         case clients = "clients and administrators"
         /// Anyone if the word is whitelisted; without a whitelist, callers on loopback.
         case monitors = "administrators and monitors"
@@ -110,6 +111,10 @@ package enum Action: CaseIterable, Sendable {
             Row(
                 title: "reloading the configuration", callers: .administrators,
                 commands: ["reload"], words: ["rlod"])
+        case .clearLossReport:
+            Row(
+                title: "clearing the report of a data loss with `stat_reset`",
+                callers: .administrators)
         // These are writes of a session, so the leader's `WritePreparer` asks `Privileges` itself.
         case .changeMembers:
             Row(

@@ -1,13 +1,11 @@
 import AviaryCore
 package import AviaryWire
-import Zab
 
 extension ServerConfiguration {
     /// Whether an ordinary client on another host could make itself an owner of `/`, and then act as an
     /// administrator on the admin port.
     package func isAdminPortClaimable(rootACL: [ACL]) -> Bool {
-        guard privileges.administrators == nil, admin.isEnabled, let address = admin.address,
-            !HostText.isLoopback(canonical: HostText.canonical(address)), hasRemoteAdminLogin
+        guard privileges.administrators == nil, admin.isOpenToOtherHosts, hasRemoteAdminLogin
         else { return false }
         let applications =
             security.initialTree.saslOwners
@@ -21,8 +19,8 @@ extension ServerConfiguration {
             }
     }
 
-    /// Whether an owner of `/` on another host can log in to the admin port, by a scheme that suffices.
-    private var hasRemoteAdminLogin: Bool {
+    /// Whether a user on another host can log in to the admin port, by a scheme that suffices.
+    package var hasRemoteAdminLogin: Bool {
         var schemes: [ByteString] = security.digestEnabled ? ["digest"] : []
         if adminKeys != nil, security.hasSASL { schemes.append("sasl") }
         if adminKeys != nil, admin.needsClientCertificate { schemes.append("x509") }

@@ -27,6 +27,12 @@ extension ConfigurationKey {
             "The [names](console.md#host-names) by which browsers and proxies call it, comma-separated.",
             example: "zk1.example.com", note: "Aviary's own key.")
         ConfigurationKey(
+            AdminConfiguration.NodeAccess.key,
+            .oneOf(\.admin.nodeAccessText, AdminConfiguration.NodeAccess.allCases.map(\.rawValue)),
+            "[Who sees nodes](administrators.md#nodes-on-the-admin-port) there: with `closed` only administrators and grantees, with `open` everybody whom the ACLs and `enforce.auth` allow.",
+            default: "those whom a client port admits", example: "closed", note: "Aviary's own key."
+        )
+        ConfigurationKey(
             "admin.serverPort", .optionalPort(\.admin.port),
             "Its port. Unless it is set, a server whose port is taken starts without.",
             default: "8080", example: "8080")

@@ -12,6 +12,9 @@ extension ZooCfgReading {
             if let problem = problem(ofAdministrator: identity) {
                 throw refusal(entry, "is invalid: entry \(number) \(problem)")
             }
+            if let doubt = doubt(aboutAdministrator: identity) {
+                advise(entry, "may not admit the intended user: entry \(number) \(doubt)")
+            }
             administrators.append(identity)
         }
         configuration.privileges.administrators = administrators
@@ -32,6 +35,35 @@ extension ZooCfgReading {
         return items.map(\.trimmed).filter { !$0.isEmpty }
     }
 
+    /// Why a well-formed entry is probably a mistake; nil if nothing suggests that.
+    private func doubt(aboutAdministrator identity: Identity) -> String? {
+        let name = "\(identity.digestUser ?? identity.id)"
+        if name.split(whereSeparator: \.isWhitespace).contains(where: { $0.first == "#" }) {
+            return "includes the # and what follows; a comment needs a line of its own"
+        }
+        if name.first == "$" || ["${", "$(", "{{"].contains(where: { name.contains($0) }) {
+            return "has a variable, which is not replaced; write the name itself"
+        }
+        if let first = name.first, "\"'`“‘[<".contains(first) {
+            return "has quotes or brackets, which count as part of the name; take them out"
+        }
+        if name.contains(where: { $0.isWhitespace && ($0 != " " || identity.scheme == "sasl") }) {
+            return
+                "has white space, which counts as part of the name; separate identities with semicolons"
+        }
+        if name.split(separator: ":").dropFirst().last?.allSatisfy({ "cdrwa".contains($0) }) == true
+        {
+            return "ends in permissions, which count as part of the name; take them out"
+        }
+        if identity.scheme == "x509", name.lowercased().contains("emailaddress=") {
+            return "spells out an e-mail address; write the name as the shell's whoami prints it"
+        }
+        if identity.scheme == "digest", !configuration.security.digestEnabled {
+            return "cannot log in, since DigestAuthenticationProvider.enabled is false"
+        }
+        return nil
+    }
+
     private func problem(ofAdministrator identity: Identity) -> String? {
         let id = "\(identity.id)"
         let others = id.split { $0 == "," || $0.isWhitespace }.dropFirst()
@@ -48,6 +80,8 @@ extension ZooCfgReading {
         else {
             return
                 "is not one exact identity; write digest:ops:HASH, sasl:ops or x509:CN=ops,O=orders"
+                + (identity.scheme == "x509"
+                    ? #"; a comma inside a value needs two backslashes, as in O=Shop\\, Inc."# : "")
         }
         if identity.scheme == "x509", let usual = X509Policy.usualForm(of: identity.id) {
             return "matches no certificate; write x509:\(usual)"

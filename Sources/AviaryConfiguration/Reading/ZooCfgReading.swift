@@ -64,6 +64,9 @@ struct ZooCfgReading {
         }
         try takeTenants(others.filter { $0.key.hasPrefix("tenant.") && last[$0.key] == $0 })
         if let entry = last["administrators"] { try takeAdministrators(entry) }
+        if let entry = last["admin.hostNames"] {
+            for problem in HostNameList(entry.value).problems { advise(entry, problem) }
+        }
         try takeFeedGrants(others.filter { $0.key.hasPrefix("feed.") && last[$0.key] == $0 })
     }
 

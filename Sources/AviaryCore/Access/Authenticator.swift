@@ -62,11 +62,10 @@ struct Authenticator: Sendable {
     mutating func admit(_ attempt: LoginAttempt, isCorrect: Bool, _ context: inout StepContext)
         -> Bool
     {
-        let isThrottled = loginThrottle.isThrottled(attempt, at: context.now.monotonicMilliseconds)
-        if isCorrect && !isThrottled { return true }
-        if !isThrottled { loginThrottle.addFailure(attempt, at: context.now.monotonicMilliseconds) }
-        countFailure(attempt, isThrottled: isThrottled, &context)
-        return !isThrottled
+        let isAdmitted = loginThrottle.admit(
+            attempt, isCorrect: isCorrect, at: context.now.monotonicMilliseconds)
+        if !isCorrect || !isAdmitted { countFailure(attempt, isThrottled: !isAdmitted, &context) }
+        return isAdmitted
     }
 
     mutating func admit(
@@ -84,7 +83,8 @@ struct Authenticator: Sendable {
             let isCorrect = known.isCorrect(identity)
         else { return true }
         return admit(
-            LoginAttempt(scheme: scheme, user: user, from: remote), isCorrect: isCorrect, &context)
+            LoginAttempt(scheme: scheme, user: user, credential: identity.id, from: remote),
+            isCorrect: isCorrect, &context)
     }
 
     private mutating func countFailure(

@@ -19,8 +19,10 @@ package struct AccessRefusal: Error {
 }
 
 extension AccessRefusal {
-    /// - Parameter missing: the required schemes, if the caller has none of them.
-    init(_ row: Action.Row, to caller: Caller, missing: [ByteString]) {
+    /// - Parameters:
+    ///   - missing: the required schemes, if the caller has none of them.
+    ///   - obstacle: why such a login would not suffice.
+    init(_ row: Action.Row, to caller: Caller, missing: [ByteString], obstacle: String?) {
         let logins = caller.logins.map(\.redactedText).joined(separator: " and ")
         let seen = "sees \(logins.isEmpty ? "no login" : logins) from \(caller.remote.host)"
         let schemes = missing.map { "\($0)" }.joined(separator: " or ")
@@ -28,7 +30,8 @@ extension AccessRefusal {
             let advice =
                 "Clients of this server have to log in by \(schemes). To see nodes, do so too, or log in as an administrator."
             self.init(
-                kind: .unauthenticated, message: "\(caller.distrust ?? advice) The server \(seen).")
+                kind: .unauthenticated,
+                message: "\(obstacle ?? caller.distrust ?? advice) The server \(seen).")
             return
         }
         let own =

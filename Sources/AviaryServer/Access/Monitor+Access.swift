@@ -15,10 +15,11 @@ extension Monitor {
         let (row, privileges, identities) = (action.row, privileges, caller.identities)
         let required = settings.security.requiredSchemes
         let missing = identities.contains { required.contains($0.scheme) } ? [] : required
-        let isClient = missing.isEmpty && caller.distrust == nil
+        let hasLogin = missing.isEmpty && caller.distrust == nil
+        let obstacle = row.callers == .clients ? obstacle(to: caller) : nil
         var isAdministrator: Bool {
             if privileges.includesAdministrator(identities) { return true }
-            return privileges.administrators == nil && caller.honorsRootACL && isClient
+            return privileges.administrators == nil && caller.honorsRootACL && hasLogin
                 && !caller.logins.isEmpty && read { $0.isRootOwner(identities) }
         }
         let whitelist = settings.fourLetterWords
@@ -26,18 +27,20 @@ extension Monitor {
             switch row.callers {
             // `FourLetterWords` applies the whitelist, which does not depend on the caller.
             case .anyone, .whitelist: true
-            case .clients: isClient || isAdministrator
+            case .clients: hasLogin && obstacle == nil || isAdministrator
             case .monitors:
                 (whitelist == .unset
                     ? caller.remote.isLoopback : row.words.contains(where: whitelist.allows))
                     || isAdministrator
             case .grantees:
                 privileges.grants.contains {
-                    $0.covers(path, for: identities) && ($0.identity.isAuthenticated || isClient)
+                    $0.covers(path, for: identities) && ($0.identity.isAuthenticated || hasLogin)
                 } || isAdministrator
             case .administrators: isAdministrator
             }
-        guard isPermitted else { return AccessRefusal(row, to: caller, missing: missing) }
+        guard isPermitted else {
+            return AccessRefusal(row, to: caller, missing: missing, obstacle: obstacle)
+        }
         guard let offSwitch = row.offSwitch, offSwitch.isOff(settings.admin) else { return nil }
         return AccessRefusal(kind: .turnedOff, message: offSwitch.message)
     }
@@ -55,6 +58,47 @@ extension Monitor {
             report("access refused", of: caller.remote, refusal.message)
         }
         throw refusal
+    }
+
+    /// Why a caller of the admin port does not count as a client, with the remedy; nil if only its
+    /// login matters.
+    private func obstacle(to caller: Caller) -> String? {
+        guard let arrival = caller.arrival else { return nil }
+        switch nodeAccess {
+        case .open: return nil
+        case .closed:
+            return
+                "With admin.nodeAccess=closed, this port shows nodes only to administrators. Log in as one."
+        case nil:
+            return boundPorts.withLock { $0 }.obstacle(to: caller, arrival, settings).map {
+                "\($0) To see nodes here, log in as an administrator. Set admin.nodeAccess=open only if "
+                    + "everybody who reaches this port may use the tree."
+            }
+        }
+    }
+
+    private var nodeAccess: AdminConfiguration.NodeAccess? {
+        reloadedSettings.withLock { $0.admin.nodeAccess }
+    }
+
+    package func record(_ sockets: ListeningSockets, of port: BoundPorts.Port) {
+        boundPorts.withLock { $0.record(sockets, of: port) }
+    }
+
+    /// Whether the admin port shows nodes to other hosts, although the operator has not chosen that.
+    var isAdminPortExposed: Bool {
+        nodeAccess == nil && boundPorts.withLock { $0 }.admitOtherHosts(settings)
+    }
+
+    /// The warning for a start or a reload; nil unless `isAdminPortExposed`.
+    package var exposureWarning: String? {
+        guard isAdminPortExposed else { return nil }
+        let more =
+            privileges.administrators == nil
+            ? " and administrators= (empty, or with their identities)" : ""
+        return
+            "the admin port shows nodes to other hosts, even to those that a firewall keeps from the client port; "
+            + "set admin.nodeAccess=closed\(more) in zoo.cfg, and reload; see administrators.md"
     }
 
     package var privileges: Privileges { reloadedSettings.withLock { $0.privileges } }

@@ -25,7 +25,8 @@ extension Monitor {
         let sasl = read { $0.sasl }
         let isCorrect = sasl.isCorrect(user: user, password: password)
         let attempt = LoginAttempt(
-            scheme: "sasl", user: isCorrect == nil ? "" : ByteString(user), from: remote)
+            scheme: "sasl", user: isCorrect == nil ? "" : ByteString(user),
+            credential: ByteString("\(user):\(password)"), from: remote)
         guard admit(attempt, isCorrect: isCorrect == true) else { throw Self.throttled }
         return isCorrect == true ? sasl.identities(of: ByteString(user)) : nil
     }

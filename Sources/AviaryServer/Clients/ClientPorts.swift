@@ -23,7 +23,11 @@ struct ClientPorts: Sendable {
         let listener = { (encryption: ClientListener.Encryption) in
             ClientListener(configuration, driver, words, encryption: encryption)
         }
-        let port = { (endpoint: PeerAddress.Endpoint, encryption: ClientListener.Encryption) in
+        let port = {
+            (
+                kind: BoundPorts.Port, endpoint: PeerAddress.Endpoint,
+                encryption: ClientListener.Encryption
+            ) in
             let listener = listener(encryption)
             return ClientPort(endpoint, logger: logger) { endpoint in
                 loop.flatSubmit {
@@ -33,6 +37,9 @@ struct ClientPorts: Sendable {
                     return ListeningSockets.open(
                         [endpoint], onlyIPv4: configuration.listensOnIPv4Only, with: bootstrap,
                         on: loop)
+                }.map { sockets in
+                    words.monitor.record(sockets, of: kind)
+                    return sockets
                 }
             }
         }
@@ -42,13 +49,13 @@ struct ClientPorts: Sendable {
         if configuration.clientPort >= 0 {
             let isBoth = encryption.clientPortUnification
             plain = port(
-                PeerAddress.Endpoint(address, configuration.clientPort),
+                .plain, PeerAddress.Endpoint(address, configuration.clientPort),
                 tls.map { isBoth ? .optional($0) : .none } ?? .none)
         } else {
             plain = nil
         }
         if let tls, encryption.secureClientPort >= 0 {
-            secure = port(configuration.secureClientEndpoint, .required(tls))
+            secure = port(.secure, configuration.secureClientEndpoint, .required(tls))
         } else {
             secure = nil
         }

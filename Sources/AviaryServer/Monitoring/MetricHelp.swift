@@ -2,7 +2,7 @@
 enum MetricHelp {
     /// Aviary's own metrics, which get the prefix `aviary_` in Prometheus.
     static let own: Set<String> = [
-        "data_dir_writable", "possible_data_loss", "leader_losses",
+        "data_dir_writable", "possible_data_loss", "leader_losses", "admin_port_exposed",
         "log_writable", "sequence_numbers_used_percent", "tls_certificate_days_left",
         "tls_reload_failed", "admin_port_claimable", "audit_lines_dropped", "memory_limit_bytes",
         "memory_tree_bytes", "memory_tree_limit_bytes", "memory_buffer_bytes",
@@ -213,6 +213,8 @@ enum MetricHelp {
             "1 if the server skips unresolved JVM flags on a guess that it has served its data before.",
         "admin_port_claimable":
             "1 if a client on another host can make itself an administrator of the admin port.",
+        "admin_port_exposed":
+            "1 if the admin port shows nodes to other hosts, and admin.nodeAccess is not set.",
         "backup_start_timestamp_seconds":
             "Where the continuous backup's newest restorable range begins; 0 if unknown.",
         "backup_gap_timestamp_seconds":

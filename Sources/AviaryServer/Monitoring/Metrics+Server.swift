@@ -12,7 +12,7 @@ extension Metrics {
     /// - Parameter startedAt: in monotonic milliseconds.
     init(
         _ driver: ServerDriver, _ configuration: ConfigurationText, startedAt: Int64,
-        isAdminPortClaimable: Bool
+        isAdminPortClaimable: Bool, isAdminPortExposed: Bool
     ) {
         self.init()
         text("version", AviaryVersion.zooKeeperText)
@@ -33,6 +33,7 @@ extension Metrics {
         gauge("log_writable", driver.isLogWritable ? 1 : 0)
         gauge("data_dir_writable", driver.isDataDirWritable ? 1 : 0)
         gauge("admin_port_claimable", isAdminPortClaimable ? 1 : 0)
+        gauge("admin_port_exposed", isAdminPortExposed ? 1 : 0)
         gauge("flags_unconfirmed", configuration.configuration.startsOnGuess ? 1 : 0)
         let loss = driver.possibleLoss
         gauge("possible_data_loss", loss == nil ? 0 : 1)

@@ -13,6 +13,7 @@ package final class Monitor: Sendable {
     let loadRecorder: LoadRecorder
     var feed: ChangeFeed { driver.feed }
     let reloadedSettings: Mutex<ServerConfiguration>
+    let boundPorts = Mutex(BoundPorts())
     /// See `Server.onReloadRequest`.
     let requestReload = Mutex<(@Sendable (@escaping Server.ReloadCompletion) -> Void)?>(nil)
     private let startedAt: Int64
@@ -59,7 +60,8 @@ package final class Monitor: Sendable {
         let rootACL = read { $0.tree.acl(of: .root) }
         let isClaimable = reloadedSettings.withLock { $0.isAdminPortClaimable(rootACL: rootACL) }
         return Metrics(
-            driver, configuration, startedAt: startedAt, isAdminPortClaimable: isClaimable)
+            driver, configuration, startedAt: startedAt, isAdminPortClaimable: isClaimable,
+            isAdminPortExposed: isAdminPortExposed)
     }
 
     /// Resets the statistics. The totals reported to Prometheus are not reset.
@@ -68,6 +70,8 @@ package final class Monitor: Sendable {
         history.withLock { $0.carry(before) }
         driver.resetStatistics()
     }
+
+    package func clearPossibleLoss() { driver.clearPossibleLoss() }
 
     /// The page for Prometheus.
     ///

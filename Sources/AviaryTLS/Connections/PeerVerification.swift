@@ -52,7 +52,9 @@ final class PeerVerification {
             check([resumed], isResumed: true)
         }
         hasBegun = true
-        return leaf.map { TLSPeer($0, isPinned: verifier.trust.contains($0), isGuest: isGuest) }
+        return leaf.map {
+            TLSPeer($0, chain: chain, isPinned: verifier.trust.contains($0), isGuest: isGuest)
+        }
     }
 
     /// Registers an accepted peer's connection, so that it can be closed if the certificate is

@@ -7,11 +7,13 @@ package struct TLSPeer: Sendable {
     /// The certificate's subject, in the form used in ACLs.
     package let name: String
     private let certificate: TLSCertificate
+    fileprivate let chain: [TLSCertificate]
     private let isPinned: Bool
     /// Whether the certificate was accepted only by `TLSExpectation.guests`.
     package let isGuest: Bool
 
-    init(_ certificate: TLSCertificate, isPinned: Bool, isGuest: Bool) {
+    init(_ certificate: TLSCertificate, chain: [TLSCertificate], isPinned: Bool, isGuest: Bool) {
+        self.chain = chain
         self.isGuest = isGuest
         self.isPinned = isPinned
         self.certificate = certificate
@@ -69,6 +71,16 @@ extension TLSContext {
         let handshake = TLSHandshake(tls, verification, limit, readsItself, finished)
         try channel.pipeline.syncOperations.addHandlers(
             [HandshakeSizeLimit(verification), tls, handshake], position: position)
+    }
+
+    /// Whether this context would accept a client that another one has verified. If so, a later
+    /// revocation here closes the connection too.
+    ///
+    /// - Parameter names: as in `TLSExpectation`.
+    package func adopt(_ client: TLSPeer, on channel: any Channel, names: [String]?) -> Bool {
+        settings.clientCertificate != .none
+            && verifier.refusal(of: client.chain, as: [.client], names: names) == nil
+            && track(channel, chain: client.chain)
     }
 
     /// Starts TLS on an outgoing connection. Call it on the channel's event loop.

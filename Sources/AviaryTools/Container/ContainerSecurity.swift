@@ -18,7 +18,7 @@ struct ContainerSecurity {
         "enforce.auth.", "sessionRequireClientSASLAuth", "ssl", "secureClientPort", "quorum.auth.",
         "authProvider.", "java.security.auth.", "sasl.", "DigestAuthenticationProvider.",
         "X509AuthenticationProvider.", "initialTree.", "admin.forceHttps", "admin.needClientAuth",
-        "console.readOnly", "administrators", "metricsProvider.ssl.",
+        "console.readOnly", "admin.nodeAccess", "administrators", "metricsProvider.ssl.",
     ]
 
     init() {}

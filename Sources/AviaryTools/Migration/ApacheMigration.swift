@@ -67,7 +67,8 @@ package struct ApacheMigration: ParsableArguments {
             if let configuration = try plan.validate(check: check) {
                 if let profile { plan.reportContradictions(configuration, profile) }
                 plan.noteDifferences(of: configuration)
-                plan.checkData(of: configuration, live: profile?.finalFacts)
+                let rootACL = plan.checkData(of: configuration, live: profile?.finalFacts)
+                plan.closeAdminPort(of: configuration, rootACL: rootACL)
                 plan.checkDirectories(
                     of: configuration,
                     isForService: !noService && out.map(ServiceSandbox.runs) == true)

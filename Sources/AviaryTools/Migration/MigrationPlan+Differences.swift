@@ -31,7 +31,8 @@ extension MigrationPlan {
             report.add(
                 .differs, "admin port",
                 "\(configuration.admin.port ?? AdminConfiguration.defaultPort) is open on loopback only. For monitoring "
-                    + "from other machines: --set admin.serverAddress=0.0.0.0")
+                    + "from other machines: --set admin.serverAddress=0.0.0.0, which also closes its nodes to all but administrators"
+            )
         }
         if settings.keys.contains(where: { Self.namesFile($0) && $0 != "dynamicConfigFile" }) {
             report.add(
@@ -40,8 +41,49 @@ extension MigrationPlan {
         }
     }
 
+    /// Apache's admin port has no console, so a site may have opened it to hosts that are not clients.
+    ///
+    /// - Parameter rootACL: nil if it is unknown.
+    mutating func closeAdminPort(of configuration: ServerConfiguration, rootACL: [ACL]?) {
+        guard configuration.admin.isOpenToOtherHosts else { return }
+        let (key, closed) = (
+            AdminConfiguration.NodeAccess.key, AdminConfiguration.NodeAccess.closed.rawValue
+        )
+        propose(key, closed)
+        report.add(
+            .differs, "admin port",
+            settings[key]?.lowercased() == closed
+                ? "is open to other hosts, so its console shows nodes only to administrators (\(key)=\(closed))"
+                : "has a console, which may show nodes to other hosts; to prevent that: --set \(key)=\(closed)"
+        )
+        guard settings[Self.administratorsKey] == nil else { return }
+        let detail: String
+        if let rootACL, Self.namesOwner(rootACL) {
+            detail =
+                "is not set, so the owners of / keep their access to the admin port"
+                + (configuration.isAdminPortClaimable(rootACL: rootACL)
+                    ? ", and OTHER CLIENTS CAN MAKE THEMSELVES OWNERS" : "")
+        } else {
+            settings[Self.administratorsKey] = ""
+            detail =
+                "is empty, since the ACL of / \(rootACL == nil ? "could not be read" : "names no owner"), "
+                + "so only superusers can take snapshots on the admin port"
+        }
+        report.add(
+            .differs, Self.administratorsKey,
+            "\(detail); to name them: --set administrators=IDENTITY")
+    }
+
+    private static func namesOwner(_ acl: [ACL]) -> Bool {
+        Dictionary(grouping: acl, by: \.identity).contains { identity, entries in
+            identity.isAuthenticated && Permissions(entries.map(\.permissions)).isSuperset(of: .all)
+        }
+    }
+
     /// Loads the data as a start would.
-    mutating func checkData(of configuration: ServerConfiguration, live: ServerFacts?) {
+    ///
+    /// - Returns: the ACL of `/`; nil if the data cannot be read.
+    mutating func checkData(of configuration: ServerConfiguration, live: ServerFacts?) -> [ACL]? {
         let progress = Progress()
         defer { progress.finish() }
         let limit = configuration.core.effectiveBudget.treeBytes ?? .max
@@ -64,18 +106,21 @@ extension MigrationPlan {
                 isFull ? .errors : .differs, "memory limit",
                 "these \(tree.nodeCount) nodes take \((tree.memoryBytes >> 20) + 1) MiB, and \(allowed) (memoryLimit); "
                     + "beyond that, writes that grow it are refused")
+            return tree.acl(of: .root)
         } catch {
             // A saved command line may be from another machine.
             if live != nil || error.finding.contains(Errno.permissionDenied.description) {
-                return report.add(
+                report.add(
                     .errors, "the data",
                     "\(error.finding); check that zoo.cfg names Apache's directories and that you may read them, or run: aviary data verify \(configuration.dataArguments)"
                 )
+                return nil
             }
             report.add(
                 .differs, "memory limit",
                 "\(allowed), but this one could NOT be read (\(error.finding)); run aviary data verify before the swap"
             )
+            return nil
         }
     }
 }

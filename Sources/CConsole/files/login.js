@@ -59,9 +59,9 @@ async function logIn() {
         field('User', user), field('Password', password),
     ], 'Log in', async () => {
         take(await send('login', {user: user.value, password: password.value}));
-        if (account.verified || account.nodes > 0) return;
+        if (account.verified || account.administrator || account.nodes > 0) return;
         password.select();
-        throw new Error('No node knows this user with this password. Try again, or cancel to stay logged in as this user.');
+        throw new Error(account.hidden ?? 'No node knows this user with this password. Try again, or cancel to stay logged in as this user.');
     });
     return account.user !== null;
 }
@@ -91,8 +91,9 @@ function open() {
     if (!account.user && unlockedFor() <= 0) return logIn();
     const known = !account.user ? 'You can change what the ACLs let everybody change.'
         : account.superuser ? 'The superuser bypasses all ACLs.'
+        : account.hidden ? account.hidden
         : account.nodes ? `The ACLs of ${count(account.nodes, 'node')} name this user.`
-            : account.verified ? 'No ACL names this user yet.'
+            : account.verified || account.administrator ? 'No ACL names this user yet.'
                 : 'No node knows this user with this password.';
     const isUnlocked = unlockedFor() > 0;
     const act = (call) => async () => {

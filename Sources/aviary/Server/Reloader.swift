@@ -32,7 +32,10 @@ struct Reloader: Sendable {
             let administrators = configuration.administratorCount?.description ?? "unset"
             logger.notice(
                 "\(cause): reloaded the tenants, the feed's grants and the log level",
-                metadata: ["level": "\(level.value)", "administrators": "\(administrators)"])
+                metadata: [
+                    "level": "\(level.value)", "administrators": "\(administrators)",
+                    "nodeAccess": "\(configuration.admin.nodeAccess?.rawValue ?? "unset")",
+                ])
             if !ignored.isEmpty {
                 logger.warning(
                     "\(cause): other keys have changed, and are not applied until a restart",
@@ -45,6 +48,10 @@ struct Reloader: Sendable {
                 let warning =
                     "administrators is no longer set, so the admin port accepts the owners of / again; "
                     + "to leave only the superusers, write administrators="
+                logger.warning("\(cause): \(warning)")
+                reply.warnings?.append(warning)
+            }
+            if let warning = server.monitor.exposureWarning {
                 logger.warning("\(cause): \(warning)")
                 reply.warnings?.append(warning)
             }

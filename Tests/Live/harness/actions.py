@@ -10,6 +10,7 @@ import socket
 import ssl
 import subprocess
 import tempfile
+from collections.abc import Iterator
 
 import harness
 from harness.tools import binary
@@ -46,6 +47,8 @@ class Caller:
     options: tuple[str, ...] = ()
     header: str | None = None
     tls: ssl.SSLContext | None = None
+    # The address at which it calls the admin port, unless that is loopback.
+    host: str | None = None
 
     def command(self, name: str, servers: str, newcomer: str = "") -> tuple[bool, str]:
         """Whether the server did all that was asked, and everything that the command printed or saved."""
@@ -86,21 +89,30 @@ class Caller:
 
     def request(self, route: str, port: int, cookie: str = "", body: str = "{}") -> tuple[int, str]:
         """The status and the new cookie. A refused certificate counts as 403. The default body changes nothing."""
+        query = "path=/vault" if route == "GET /api/changes" else "path=/zookeeper/config"
+        with self.response(route, query, port, cookie, body) as response:
+            return (response.status, response.getheader("Set-Cookie", "").partition(";")[0]) if response else (403, "")
+
+    @contextlib.contextmanager
+    def response(self, route: str, query: str, port: int, cookie: str = "",
+                 body: str = "{}") -> Iterator[http.client.HTTPResponse | None]:
+        """None if the certificate is refused."""
         method, path = route.replace("console/*", "console/app.js").replace("*", "ruok").split()
         headers = {"Content-Type": "application/json", "Cookie": cookie}
         if self.header:
             headers["Authorization"] = self.header
-        query = "?path=/vault" if path == "/api/changes" else "?path=/zookeeper/config"
-        with contextlib.closing(http.client.HTTPSConnection("localhost", port, timeout=30, context=self.tls) if self.tls
-                                else http.client.HTTPConnection("127.0.0.1", port, timeout=30)) as connection:
+        connection = (http.client.HTTPSConnection(self.host or "localhost", port, timeout=30, context=self.tls)
+                      if self.tls else http.client.HTTPConnection(self.host or "127.0.0.1", port, timeout=30))
+        with contextlib.ExitStack() as stack:
+            stack.callback(connection.close)
             try:
-                connection.request(method, path + query, body if method == "POST" else None, headers)
-                with connection.getresponse() as response:
-                    return response.status, response.getheader("Set-Cookie", "").partition(";")[0]
+                connection.request(method, f"{path}?{query}", body if method == "POST" else None, headers)
+                response = stack.enter_context(connection.getresponse())
             except (ssl.SSLError, ConnectionError):
                 if self.tls is None:
                     raise
-                return 403, ""
+                response = None
+            yield response
 
     def unlocked_cookie(self, port: int) -> str:
         """A console login that adds no right to those of the header and the certificate."""

@@ -1,23 +1,29 @@
-"""Who may do what: each entry of the server's table of actions, for five kinds of caller on six kinds of site."""
+"""Who may do what: each entry of the server's table of actions, for each kind of caller on each kind of site."""
 
 import base64
+import concurrent.futures
+import contextlib
 import hashlib
 import json
+import os
+import shutil
 import socket
 import ssl
+import unittest.mock
 
 import harness
-from harness import actions, admin, browser, bulk, operations, rawclient, realm, wait_until
+from harness import actions, admin, browser, bulk, certificates, operations, rawclient, realm, wait_until
 from harness.actions import Caller
 from harness.containers import Container, Images
 from harness.initialized import InitCase
 from harness.marks import only_aviary
-from harness.private_network import private_network
+from harness.private_network import ADDRESS, private_network
 
 SECRET = "planted-secret!"
 USERS = ("user", "owner", "grantee", "ops")
 OUTSIDERS = ("stranger", "user", "owner")
 SUPER = ("--auth", f"digest:{harness.SUPER_USER}")
+GUESSES = range(200)
 NO_WORDS = "4lw.commands.whitelist=srvr"
 
 
@@ -210,6 +216,158 @@ class Sites(SiteCase):
         self.assertEqual(is_allowed and not is_on, status == 503, status)
 
 
+class GuardedSites(SiteCase):
+    """The nodes are open, and so is the admin port. Only the client port keeps outsiders away."""
+
+    def setUp(self):
+        super().setUp()
+        stack = contextlib.ExitStack()
+        self.addCleanup(stack.close)
+        stack.enter_context(private_network())
+        self.keys = certificates.Folder()
+        self.addCleanup(shutil.rmtree, self.keys.path)
+        self.keys.issue("ca", ext=certificates.CA)
+        self.keys.issue("server", "ca", f"{certificates.LEAF}subjectAltName=DNS:localhost,IP:{ADDRESS}\n")
+        self.keys.issue("app", "ca")
+        self.https = ssl.create_default_context(cafile=self.keys / "ca.crt")
+
+    def open_site(self, *settings, has_plain_port=True):
+        secure_port = harness.free_port()
+        self.server, self.http = admin.standalone(
+            NO_WORDS, harness.SUPER_DIGEST, "preAllocSize=64", "admin.serverAddress=0.0.0.0", *self.keys.stores(),
+            "admin.portUnification=true", f"secureClientPort={secure_port}", *settings)
+        self.addCleanup(self.server.stop)
+        if not has_plain_port:
+            lines = self.server.configuration.read_text().splitlines(keepends=True)
+            self.server.configuration.write_text("".join(line for line in lines if not line.startswith("clientPort")))
+        self.server.spawn()
+        wait_until(lambda: self.http.ask("/readyz")[0] == 200)
+        self.app = rawclient.RawClient(("127.0.0.1", secure_port), 40_000, tls=self.keys.context("app"))
+        self.addCleanup(self.app.abandon)
+        self.app.create("/vault", SECRET.encode())
+        self.app.create(f"/vault/{SECRET}", flags=rawclient.EPHEMERAL)
+        self.app.call(rawclient.GET_DATA, rawclient.watch_record(f"/vault/{SECRET}", True))
+        bulk.complete(self.app, [operations.get(f"/vault/{SECRET}")] * 200)
+
+    def visitor(self, user=None, certificate=None, host=ADDRESS):
+        return Caller(header=user and f"digest {user}:pw", host=host,
+                      tls=self.keys.context(certificate) if certificate else self.https)
+
+    def ask(self, caller, route, cookie="", body="{}"):
+        query = "path=/vault" + "&text=planted" * ("search" in route) + "&seconds=600" * ("load" in route)
+        with caller.response(route, query, self.http.port, cookie, body) as response:
+            if route == "GET /api/events":
+                return response.status, self.events_of_a_change(response)
+            is_endless = route == "GET /api/changes" and response.status == 200
+            return response.status, (response.readline() if is_endless else response.read()).decode("latin-1")
+
+    def events_of_a_change(self, stream):
+        text = stream.readline()
+        self.app.call(rawclient.SET_DATA, rawclient.set_record(f"/vault/{SECRET}", b""))
+        self.app.call(rawclient.GET_DATA, rawclient.watch_record(f"/vault/{SECRET}", True))
+        while text.count(b"event: state") < 2 and (line := stream.readline()):
+            text += line
+        return text.decode()
+
+    def assert_kept_out(self, caller):
+        cookie = caller.unlocked_cookie(self.http.port)
+        before = self.app.call(*operations.get("/vault")).body.data
+        for row in actions.table():
+            for route in row.routes:
+                with self.subTest(caller=caller, route=route):
+                    write = {"path": "/vault/new" if "create" in route else "/vault", "data": "", "version": -1,
+                             "acl": "world:anyone:cdrw", "below": 1, "session": hex(self.app.session[0])}
+                    ends_login = route in ("POST /api/logout", "POST /api/lock")
+                    status, text = self.ask(caller, route, "" if ends_login else cookie, json.dumps(write))
+                    self.assertFalse(Sites.has_secret(text), text)
+                    if row.who != "anyone":
+                        self.assertIn(status, (401, 403))
+                    elif route.startswith("GET"):
+                        self.assertEqual(200, status)
+                    if row.who == "clients and administrators":
+                        self.assertIn("admin.nodeAccess", text)
+        self.assertEqual(before, self.app.call(*operations.get("/vault")).body.data)
+
+    def assert_admitted(self, caller):
+        for name in ("node", "children", "search", "export", "sessions", "watches"):
+            self.assertTrue(Sites.has_secret(self.ask(caller, f"GET /api/{name}")[1]), (caller, name))
+        write = json.dumps({"path": "/vault", "acl": "world:anyone:cdrwa", "version": -1})
+        self.assertEqual(200, self.ask(caller, "POST /api/acl", caller.unlocked_cookie(self.http.port), write)[0])
+
+    def status(self, caller, route="GET /api/node"):
+        return self.ask(caller, route)[0]
+
+    def reload(self, *lines):
+        self.append(*lines)
+        self.ends(0, "reload", self.server.hosts, *SUPER)
+
+    def test_an_address(self):
+        self.open_site("secureClientPortAddress=127.0.0.1", "ssl.clientAuth=want", *privileges(digest))
+        self.assert_kept_out(self.visitor())
+        self.assert_admitted(self.visitor(host="localhost"))
+        self.assert_admitted(self.visitor("ops"))
+        self.assertEqual(200, self.status(self.visitor("grantee"), "GET /api/changes"))
+        self.assertEqual([401, 401], [self.status(each) for each in (self.visitor("grantee"), Caller(host=ADDRESS))])
+        self.assertIn('key="vault"', self.ask(self.visitor(), "GET /metrics")[1])
+        for command in ("dump", "wchc", "wchp"):
+            self.assertIn("/vault/", self.ask(self.visitor(), f"GET /commands/{command}")[1])
+        self.assertNotIn("nodeAccess", self.server.log_text())
+        self.reload("admin.nodeAccess=open")
+        self.assert_admitted(self.visitor())
+
+    def test_a_certificate(self):
+        self.open_site(*privileges(digest), has_plain_port=False)
+        for host in (ADDRESS, "localhost"):
+            self.assert_kept_out(self.visitor(host=host))
+        self.assert_admitted(self.visitor("ops"))
+        self.assertNotIn("nodeAccess", self.server.log_text())
+
+    def test_only_a_certificate_that_the_client_port_accepts_counts(self):
+        self.keys.issue("members", ext=certificates.CA)
+        self.keys.issue("member", "members", certificates.HOST, subject="/CN=app")
+        self.keys.issue("former", "ca")
+        self.keys.join("both.crt", "ca.crt", "members.crt")
+        settings = (*self.keys.stores("member.pem", "both.crt", "ssl.quorum."), "admin.needClientAuth=true",
+                    f"ssl.crlFile={self.keys / self.keys.revoke('ca', 'former')}")
+        for more in ((), ("clientPortAddress=0.0.0.0", "enforce.auth.enabled=true", "enforce.auth.schemes=x509")):
+            self.open_site(*settings, *more)
+            self.assert_admitted(self.visitor(certificate="app"))
+            self.assertEqual([401, 401], [self.status(self.visitor(certificate=name)) for name in ("member", "former")])
+
+    def test_an_optional_certificate_keeps_nobody_out(self):
+        self.open_site("ssl.clientAuth=want")
+        self.assert_admitted(self.visitor())
+
+    def test_a_client_port_on_one_address_counts_there(self):
+        self.open_site(f"clientPortAddress={ADDRESS}")
+        self.assert_admitted(self.visitor())
+        self.assert_admitted(self.visitor(host="localhost"))
+
+    def test_a_firewall_needs_the_key_that_the_log_and_the_doctor_advise(self):
+        self.open_site("clientPortAddress=0.0.0.0")
+        self.assert_admitted(self.visitor())
+        doctor = ("doctor", self.server.hosts, "--only", "open-admin-port", "--seconds", "0", *SUPER)
+        for text in (self.server.log_text(), self.value(*doctor, code=1)["advice"]):
+            self.assertIn("admin.nodeAccess=closed and administrators=", text)
+        self.reload("administrators=")
+        self.ends(1, *doctor)
+        self.reload("admin.nodeAccess=closed")
+        self.ends(0, *doctor)
+        self.assert_kept_out(self.visitor())
+        self.assertEqual(401, self.status(self.visitor(host="localhost")))
+
+    def test_the_closed_port_serves_the_roots_owner_and_grants(self):
+        self.open_site("admin.nodeAccess=closed", f"feed.g.identity=ip:{ADDRESS}", "feed.g.path=/vault")
+        self.ends(0, "shell", "--server", self.server.hosts, "setAcl", "/", f"{digest('owner')}:cdrwa")
+        self.assert_admitted(self.visitor("owner"))
+        self.assertIn(SECRET, self.ask(self.visitor("owner"), "GET /commands/snapshot")[1])
+        self.assertEqual(200, self.status(self.visitor(), "GET /api/changes"))
+
+    def test_the_open_port_still_requires_an_enforced_login(self):
+        self.open_site("admin.nodeAccess=open", "enforce.auth.enabled=true", "enforce.auth.schemes=x509,digest")
+        self.assertEqual([401, 200], [self.status(self.visitor(user)) for user in (None, "user")])
+
+
 class Rules(SiteCase):
     def test_a_reload_moves_the_admin_port_from_the_roots_owner_to_the_administrators(self):
         server = self.start(harness.SUPER_DIGEST, "admin.serverAddress=0.0.0.0")
@@ -271,11 +429,44 @@ class Rules(SiteCase):
 
     def test_guesses_are_throttled_even_if_the_roots_acl_lists_them(self):
         server = self.start(*privileges(digest), *self.sasl_settings())
-        self.ends(0, "shell", "--server", server.hosts, "setAcl", "/", f"{digest('ops', 'guess')}:r")
+        self.ends(0, "shell", "--server", server.hosts, "setAcl", "/", ",".join(f"{digest('ops', n)}:r" for n in GUESSES))
         for user in ("ops", "grantee"):
-            request = f'feed {{"auth": "digest:{user}:guess"}}\n'
-            wait_until(lambda own=request: json.loads(rawclient.ask(server.address, own))["error"] == "busy")
-        wait_until(lambda: Caller(header="sasl user:guess").status("GET /api/history", self.http.port) == 429)
+            requests = (f'feed {{"auth": "digest:{user}:{n}"}}\n' for n in GUESSES)
+            self.assertIn("busy", (json.loads(rawclient.ask(server.address, each))["error"] for each in requests))
+        self.assertIn(429, (Caller(header=f"sasl user:{n}").status("GET /api/node", self.http.port) for n in GUESSES))
+
+    def test_a_repeated_old_password_keeps_nobody_out(self):
+        server = self.start(*privileges(digest), *self.sasl_settings())
+
+        def log_in(_):
+            client = server.client()
+            errors = [client.authenticate("digest", f"ops:{password}").error for password in ("old", "pw")]
+            client.close_session()
+            return errors + [Caller(header=f"{scheme} ops:old").status("GET /api/login", self.http.port)
+                             for scheme in ("digest", "sasl")] + [
+                self.http.send("login", {"user": "ops", "password": "old"})[0]]
+
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            self.assertEqual([[0, 0, 200, 200, 200]] * 50, list(pool.map(log_in, range(50))))
+        self.assertNotIn("throttled", server.log_text())
+
+    def test_a_login_error_names_the_source_of_the_login(self):
+        server = self.start(*self.sasl_settings())
+        (self.folder / "stale").write_text('Client { org.apache.zookeeper.server.auth.DigestLoginModule required '
+                                           'username="ops" password="old"; };')
+        (self.folder / "ticket").write_text(
+            f'Client {{ {realm.MODULE} required useTicketCache=true ticketCache="{self.folder}/none"; }};')
+        commands = ("top --once", "changes / --once", "reload", "backup copy", "shell ls /")
+        flag = "-Djava.security.auth.login.config="
+        for variables, source in (({"CLIENT_JVMFLAGS": f"{flag}stale"}, "section Client of stale (CLIENT_JVMFLAGS)"),
+                                  ({"CLIENT_JVMFLAGS": f"{flag}ticket"}, "section Client of ticket (CLIENT_JVMFLAGS)"),
+                                  ({"AVIARY_SASL_USER": "user", "AVIARY_SASL_PASSWORD": "old"}, "AVIARY_SASL_PASSWORD"),
+                                  ({"AVIARY_AUTH": "unknown:x"}, "AVIARY_AUTH")):
+            for command, *words in map(str.split, commands):
+                with self.subTest(source=source, command=command), unittest.mock.patch.dict(os.environ, variables):
+                    run = self.run_tool(command, "--server", server.hosts, *words)
+                    self.assertNotEqual(0, run.returncode)
+                    self.assertIn(f"login is from {source}", run.stdout + run.stderr)
 
     def test_an_action_that_is_turned_off_is_refused_to_the_superuser(self):
         rows = [row for row in actions.table() if row.switches]

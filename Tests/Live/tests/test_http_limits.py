@@ -87,19 +87,19 @@ class Limits(unittest.TestCase):
     def test_guessing_is_throttled_counted_and_logged_on_every_port(self):
         self.start()
 
-        def by_header():
-            return self.http.ask("/api/login", headers={"Authorization": "digest super:wrong"})[0] == 429
+        def by_header(n):
+            return self.http.ask("/api/login", headers={"Authorization": f"digest super:header{n}"})[0] == 429
 
-        def by_form():
-            return self.http.send("login", {"user": "super", "password": "wrong"})[0] == 429
+        def by_form(n):
+            return self.http.send("login", {"user": "super", "password": f"form{n}"})[0] == 429
 
-        def by_client():
+        def by_client(n):
             client = self.server.client()
             with contextlib.closing(client.socket), contextlib.suppress(ConnectionError):
-                return not client.authenticate("digest", "super:wrong")
+                return not client.authenticate("digest", f"super:client{n}")
             return True
 
-        guesses = sum(next(n for n in range(1, 5000) if guess()) for guess in (by_header, by_form, by_client))
+        guesses = sum(next(n for n in range(1, 5000) if guess(n)) for guess in (by_header, by_form, by_client))
         self.assertIn(f"zk_auth_failed_count\t{guesses}\n", self.server.words("mntr"))
         self.assertIn("Authentication failed for scheme: digest, user: super", self.server.log_text())
         harness.wait_until(lambda: self.http.ask("/api/history", headers=SUPERUSER)[0] == 200)

@@ -87,10 +87,17 @@ class Outage(SecuredCase):
         with self.assertRaises(subprocess.CalledProcessError) as finding:
             self.aviary(*doctor)
         self.assertIn(f"writes after {last} are lost", finding.exception.stdout.decode())
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
-                f"http://{self.behind.ip}:{ADMIN_PORT}/metrics") as page:
-            self.assertRegex(page.read().decode(), r"(?m)^aviary_possible_data_loss 1")
-        self.behind.words("srst")
+
+        def get(path, **headers):
+            request = urllib.request.Request(f"http://{self.behind.ip}:{ADMIN_PORT}{path}", headers=headers)
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as page:
+                return page.read().decode()
+
+        self.assertEqual("Server stats reset.\n", self.behind.words("srst"))
+        get("/commands/stat_reset")
+        self.assertRegex(get("/metrics"), r"(?m)^aviary_possible_data_loss 1")
+        password = (self.folder / "orders/clients/admin/password.txt").read_text().strip()
+        get("/commands/stat_reset", Authorization=f"digest super:{password}")
         self.assertIn("zk_possible_data_loss\t0\n", self.behind.words("mntr"))
         self.aviary(*doctor)
 

@@ -136,6 +136,25 @@ class SavedCommandLines(ToolCase):
         subjects = {each["subject"] for each in report["lost"] + report["differs"]}
         self.assertLessEqual({"-javaagent:/exporter.jar", "JMX on port 9010", "purging", "admin port"}, subjects)
 
+    def test_an_admin_port_for_other_hosts_is_closed_and_stays_with_the_roots_owner(self):
+        def written(*changes, address="0.0.0.0"):
+            self.migrate(f"-Dzookeeper.admin.serverAddress={address}", "out", "--overwrite",
+                         *(f"--set={each}" for each in changes))
+            lines = (self.folder / "out/zoo.cfg").read_text().splitlines()
+            return [line for line in lines if line.startswith(("admin.nodeAccess", "administrators"))]
+
+        closed = ["admin.nodeAccess=closed", "administrators="]
+        chosen = ["admin.nodeAccess=open", "administrators=sasl:a"]
+        self.assertEqual([], written(address="127.0.0.1"))
+        self.assertEqual(closed, written())
+        self.assertEqual(chosen, written(*chosen))
+        server = harness.Server(("preAllocSize=64",), directory=self.folder).start()
+        self.addCleanup(server.stop)
+        for acl, lines in (("world:anyone:cdrwa,auth::r", closed), ("auth::cdrwa", closed[:1])):
+            self.ends(0, "shell", "--server", server.hosts, "--auth", "digest:owner:pw", "setAcl", "/", acl)
+            self.assertEqual(lines, written())
+        self.assertEqual(closed, written("administrators="))
+
     def test_what_apache_ignores_is_reported_and_does_not_come_alive(self):
         keys = ("quorum.auth.enableSasl", "requireClientAuthScheme", "sslQuorum", "initialTree.closeRoot")
         (self.folder / "dns").write_text("networkaddress.cache.ttl=5\n")

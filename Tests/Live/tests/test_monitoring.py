@@ -32,7 +32,7 @@ DIFFERENCES = (
     (r'monitor ((log|data_dir)_writable|disk_(free|size)_bytes|sequence_numbers_used_percent): added', "They are Aviary's own."),
     (r'monitor (memory_\w+|\w*election_\w+_total|leader_(id|losses|round_trip_seconds)|possible_data_loss): added',
      "They are Aviary's own."),
-    (r'monitor (slow_requests_total|admin_port_claimable|flags_unconfirmed|standard_response_max_bytes): added',
+    (r'monitor (slow_requests_total|admin_port_\w+|flags_unconfirmed|standard_response_max_bytes): added',
      "They are Aviary's own, for aviary doctor."),
     (r'monitor (keeper_extensions|backup_\w+): added', "They are Aviary's own."),
     (r'monitor (followers|fsync_threshold_exceed_count): added', 'Collectors ask for them; Apache had them once.'),
