@@ -429,7 +429,8 @@ class Rules(SiteCase):
 
     def test_guesses_are_throttled_even_if_the_roots_acl_lists_them(self):
         server = self.start(*privileges(digest), *self.sasl_settings())
-        self.ends(0, "shell", "--server", server.hosts, "setAcl", "/", ",".join(f"{digest('ops', n)}:r" for n in GUESSES))
+        acl = ",".join(f"{digest('ops', n)}:r" for n in GUESSES)
+        self.ends(0, "shell", "--server", server.hosts, "setAcl", "/", acl)
         for user in ("ops", "grantee"):
             requests = (f'feed {{"auth": "digest:{user}:{n}"}}\n' for n in GUESSES)
             self.assertIn("busy", (json.loads(rawclient.ask(server.address, each))["error"] for each in requests))
