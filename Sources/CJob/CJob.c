@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <termios.h>
 #include <unistd.h>
@@ -18,6 +19,7 @@
 static struct {
     char **arguments_end;
     sigset_t ignored, blocked;
+    int niceness;
     int has_terminal;
     struct termios terminal;
     /// Descriptors that were not open.
@@ -31,6 +33,7 @@ static _Atomic int is_interrupted;
 __attribute__((constructor)) static void record_inherited(int count, char **arguments) {
     if (count < 2 || (strcmp(arguments[1], "lock") != 0 && strcmp(arguments[1], "elect") != 0)) return;
     inherited.arguments_end = arguments + count;
+    inherited.niceness = getpriority(PRIO_PROCESS, 0);
     inherited.has_terminal = tcgetpgrp(STDIN_FILENO) == getpgrp() && tcgetattr(STDIN_FILENO, &inherited.terminal) == 0;
     sigprocmask(SIG_SETMASK, NULL, &inherited.blocked);
     for (int number = 1; number < NSIG; number++) {
@@ -128,6 +131,8 @@ static void become(char **words, char **environment, pid_t parent) {
         signal(number, sigismember(&inherited.ignored, number) == 1 ? SIG_IGN : SIG_DFL);
     }
     sigprocmask(SIG_SETMASK, &inherited.blocked, NULL);
+    // Each thread has its own niceness, and Dispatch resets that of its workers.
+    setpriority(PRIO_PROCESS, 0, inherited.niceness);
     execvpe(words[0], words, environment);
 }
 

@@ -136,6 +136,8 @@ class Jobs(locks.LockCase):
             '"$@" ls /proc/self/fd 9< /dev/null',
             '"$@" ls /proc/self/fd <&- 2>&-',
             '"$@" yes | head -1; echo ${PIPESTATUS[0]}',
+            'nice -n 3 "$@" nice',
+            'nice -n -3 "$@" nice',
             'exec "$@" echo logged > >(cat)',
         ]
         for script in scripts:
