@@ -30,6 +30,8 @@ package struct ConsoleLogHandler: LogHandler {
     }
     package var metadata: Logger.Metadata = [:]
     package var metadataProvider: Logger.MetadataProvider?
+    /// Whether each line begins with its `journalPrefix`.
+    package var writesToJournal = false
     private let isColored: Bool
 
     /// Decides once, at creation, whether to use colour.
@@ -51,7 +53,20 @@ package struct ConsoleLogHandler: LogHandler {
             event.level, "\(event.message)", all,
             at: Timestamp(milliseconds: Clock.wallMilliseconds), isColored: isColored,
             keepsTabs: event.source == AuditLog.source)
-        try? Descriptor.standardError.write(Array(line.utf8))
+        let prefix = writesToJournal ? Self.journalPrefix(of: event.level) : ""
+        try? Descriptor.standardError.write(Array((prefix + line).utf8))
+    }
+
+    /// The syslog priority, which systemd's journal removes from the line. Source: sd-daemon(3).
+    package static func journalPrefix(of level: Logger.Level) -> String {
+        switch level {
+        case .trace, .debug: "<7>"
+        case .info: "<6>"
+        case .notice: "<5>"
+        case .warning: "<4>"
+        case .error: "<3>"
+        case .critical: "<2>"
+        }
     }
 
     static func line(

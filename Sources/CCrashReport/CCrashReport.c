@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <unwind.h>
 
@@ -32,6 +33,7 @@ static const char *const fatal_signals[NSIG] = {
 
 static char program_version[128];
 static char build_id[2 * maximum_build_id_bytes + 1] = "unknown";
+static bool writes_to_journal;
 static struct sigaction previous_actions[NSIG];
 static atomic_int reported_signal;
 
@@ -51,6 +53,10 @@ static void append_number(struct line *line, uintptr_t number, unsigned base) {
     append(line, (char[]){"0123456789abcdef"[number % base], 0});
 }
 
+static void append_priority(struct line *line) {
+    if (writes_to_journal) append(line, "<2>");
+}
+
 // One write for each line, so that other threads' log lines cannot split it.
 static void write_line(struct line *line) {
     line->bytes[line->count++] = '\n';
@@ -59,6 +65,7 @@ static void write_line(struct line *line) {
 
 static void write_field(const char *label, const char *value) {
     struct line line = {0};
+    append_priority(&line);
     append(&line, label);
     append(&line, value);
     write_line(&line);
@@ -66,7 +73,9 @@ static void write_field(const char *label, const char *value) {
 
 static void write_signal(int number, const siginfo_t *info) {
     struct line line = {0};
-    append(&line, "\naviary crashed: ");
+    append(&line, "\n");
+    append_priority(&line);
+    append(&line, "aviary crashed: ");
     append(&line, fatal_signals[number]);
     if (info->si_code <= 0 && info->si_pid != getpid()) {
         append(&line, ", sent by process ");
@@ -89,6 +98,7 @@ static _Unwind_Reason_Code write_frame(struct _Unwind_Context *context, void *ar
     if (!was_interrupted) address -= 1;
 
     struct line line = {0};
+    append_priority(&line);
     append(&line, "  #");
     append_number(&line, *count, 10);
     append(&line, " ");
@@ -212,7 +222,17 @@ static int find_build_id(struct dl_phdr_info *file, size_t size, void *argument)
     return 1;
 }
 
+bool aviary_standard_error_is_journal(void) {
+    const char *stream = getenv("JOURNAL_STREAM");
+    struct stat status;
+    if (!stream || fstat(STDERR_FILENO, &status) != 0) return false;
+    char own[sizeof "18446744073709551615:18446744073709551615"];
+    snprintf(own, sizeof own, "%ju:%ju", (uintmax_t)status.st_dev, (uintmax_t)status.st_ino);
+    return strcmp(stream, own) == 0;
+}
+
 void aviary_report_crashes(const char *version) {
+    writes_to_journal = aviary_standard_error_is_journal();
     snprintf(program_version, sizeof program_version, "%s", version);
     dl_iterate_phdr(find_build_id, NULL);
 

@@ -3,6 +3,7 @@ import AviaryConfiguration
 import AviaryServer
 import AviarySystem
 import AviaryTools
+import CCrashReport
 public import Logging
 import Synchronization
 
@@ -58,6 +59,7 @@ struct ServerCommand: AsyncParsableCommand {
         let logger = Logger(label: "aviary") { _ in
             var handler = ConsoleLogHandler(level: reloader.level)
             handler.metadataProvider = build
+            handler.writesToJournal = aviary_standard_error_is_journal()
             return handler
         }
         let configuration: ServerConfiguration
@@ -87,7 +89,9 @@ struct ServerCommand: AsyncParsableCommand {
 
     /// Prints the reason on standard error, in one line, and returns the exit code to throw.
     private func end(because reason: String, exitCode: Int32) -> ExitCode {
-        writeToStandardError("aviary: \(reason)\n")
+        let prefix =
+            aviary_standard_error_is_journal() ? ConsoleLogHandler.journalPrefix(of: .error) : ""
+        writeToStandardError("\(prefix)aviary: \(reason)\n")
         return ExitCode(exitCode)
     }
 }

@@ -79,6 +79,36 @@ class Signals(CrashCase):
         self.assertEqual(-signal.SIGILL, server.process.wait(30))
 
 
+class Journal(CrashCase):
+    def spawn_with_stream(self, setting, is_redirected=False):
+        server = harness.Server([setting])
+        self.addCleanup(server.stop)
+        server.log.touch()
+        stream = (server.configuration if is_redirected else server.log).stat()
+        server.environment = {"JOURNAL_STREAM": f"{stream.st_dev}:{stream.st_ino}", "SWIFT_BACKTRACE": "enable=no"}
+        server.spawn(preexec_fn=forbid_core_dumps)
+        return server
+
+    def log_of_a_crash(self, **options):
+        server = self.spawn_with_stream("noSuchKey=1", **options).wait_until_up()
+        server.process.send_signal(signal.SIGABRT)
+        server.process.wait(30)
+        return server.log_text()
+
+    def test_warnings_and_crash_reports_have_their_priorities(self):
+        log = self.log_of_a_crash()
+        for line in (r"<4>\S+ warning +noSuchKey", "<2>aviary crashed", "<2>  build id", "<2>  #0 "):
+            self.assertRegex(log, f"(?m)^{line}")
+
+    def test_a_refused_start_is_an_error(self):
+        server = self.spawn_with_stream("tickTime=never")
+        self.assertEqual(2, server.process.wait(30))
+        self.assertRegex(server.log_text(), "(?m)^<3>aviary: .*tickTime")
+
+    def test_a_log_that_a_service_redirects_has_no_priorities(self):
+        self.assertNotRegex(self.log_of_a_crash(is_redirected=True), "(?m)^<")
+
+
 class PlantedFaults(CrashCase):
     @classmethod
     def setUpClass(cls):
