@@ -24,6 +24,13 @@ jobs:
             run: |
               Scripts/build
               .build/release/aviary simulate --seed "$((100000000 + GITHUB_RUN_NUMBER * 20000))" --count 20000
+          - name: host
+            # The upgrade starts from release 0.6.0.
+            run: |
+              git worktree add --detach /tmp/earlier 7cc9290a
+              /tmp/earlier/Scripts/release
+              Scripts/build
+              Scripts/campaign host --earlier /tmp/earlier/dist/aviary_*.deb
           - name: model
             run: |
               apt-get -qq install -y gcc spin

@@ -146,12 +146,16 @@ def install_clickhouse(folder: pathlib.Path) -> None:
     run(*PIP, "install", "--no-deps", "--no-cache-dir", "--no-compile", "--target", folder, CLICKHOUSE)
 
 
-def install_kubernetes(folder: pathlib.Path) -> None:
+def install_conda(folder: pathlib.Path, *packages: str) -> None:
     if not shutil.which("micromamba"):
         raise InstallError("micromamba is not installed")
     folder.rmdir()
     run("micromamba", "create", "--quiet", "--yes", "--prefix", folder, "--override-channels",
-        "--channel", "conda-forge", *KUBERNETES_PACKAGES)
+        "--channel", "conda-forge", *packages)
+
+
+def install_kubernetes(folder: pathlib.Path) -> None:
+    install_conda(folder, *KUBERNETES_PACKAGES)
 
 
 def install_debian(packages: dict[str, str]) -> None:

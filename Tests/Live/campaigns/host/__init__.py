@@ -1,0 +1,1 @@
+"""The package, the image and durability in a virtual machine, behind `Scripts/campaign host`."""
