@@ -15,6 +15,7 @@ extension ServerConfiguration {
         // A reconfiguration rewrites the members' keys itself, and has already applied them.
         let rewritten = ["dynamicConfigFile", "clientPort", "clientPortAddress", "peerType"]
         return Set((origins.entries + new.origins.entries).map(\.key)).filter { key in
+            if case .some(.none) = ConfigurationKey.named(key)?.use { return false }
             let isRewritten =
                 new.dynamicConfigFile != nil
                 && (EnsembleReader.reads(key) || rewritten.contains(key))

@@ -41,9 +41,16 @@ struct AdministratorsTests {
         ).1
     }
 
+    @Test func `a key in the wrong case gets its spelling, and no advice to restart`() throws {
+        let line = "admin.nodeaccess=closed"
+        #expect("\(try warnings(line))".contains("admin.nodeAccess may be meant"))
+        var running = try configuration("")
+        #expect(running.reload(from: try configuration(line)).isEmpty)
+    }
+
     @Test(arguments: [
         #"sasl:"ops""#, "sasl:ops bob", "sasl:ops\t# on call", "sasl:ops\u{a0}", "sasl:${ADMIN}",
-        "x509:CN=ops,O=shop:cdrwa", "x509:EMAILADDRESS=a@b,CN=ops",
+        "x509:CN=ops,O=shop:cdrwa", "x509:EMAILADDRESS=a@b,CN=ops", "x509:CN=*",
     ])
     func `a doubtful administrator gets a warning, and the key counts as set`(value: String) throws
     {

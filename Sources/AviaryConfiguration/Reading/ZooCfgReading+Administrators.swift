@@ -44,6 +44,9 @@ extension ZooCfgReading {
         if name.first == "$" || ["${", "$(", "{{"].contains(where: { name.contains($0) }) {
             return "has a variable, which is not replaced; write the name itself"
         }
+        if name.split(separator: ",").contains(where: { $0 == "*" || $0.hasSuffix("=*") }) {
+            return "has a *, which is not a wildcard here; list each identity"
+        }
         if let first = name.first, "\"'`“‘[<".contains(first) {
             return "has quotes or brackets, which count as part of the name; take them out"
         }

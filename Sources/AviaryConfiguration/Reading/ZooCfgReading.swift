@@ -71,9 +71,11 @@ struct ZooCfgReading {
     }
 
     private mutating func take(_ entry: PropertiesText.Entry) throws(ConfigurationError) {
-        guard let key = ConfigurationKey.named(entry.key) else {
+        var advice: String {
             let meant = ConfigurationKey.name(meantBy: entry.key)
-            let advice = meant.map { "; \($0) may be meant" } ?? ""
+            return meant.flatMap { $0 == entry.key ? nil : "; \($0) may be meant" } ?? ""
+        }
+        guard let key = ConfigurationKey.named(entry.key) else {
             return warn(entry, "is not a key of zoo.cfg and is ignored\(advice)")
         }
         switch key.use {
@@ -82,7 +84,7 @@ struct ZooCfgReading {
             try apply(setting, entry, example: key.exampleValue ?? "")
         case .none(let reason, let harmless):
             if let harmless, harmless == entry.value.lowercased() { return }
-            warn(entry, "has no effect: \(reason)")
+            warn(entry, "has no effect: \(reason)\(advice)")
         case .silent: break
         case .refused(let reason, let harmless):
             if harmless != entry.value.lowercased() { throw refusal(entry, reason) }

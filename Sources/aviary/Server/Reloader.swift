@@ -31,7 +31,7 @@ struct Reloader: Sendable {
             let ignored = await server.reload(configuration)
             let administrators = configuration.administratorCount?.description ?? "unset"
             logger.notice(
-                "\(cause): reloaded the tenants, the feed's grants and the log level",
+                "\(cause): reloaded the tenants, the feed's grants and the log level, as well as administrators and admin.nodeAccess",
                 metadata: [
                     "level": "\(level.value)", "administrators": "\(administrators)",
                     "nodeAccess": "\(configuration.admin.nodeAccess?.rawValue ?? "unset")",
