@@ -142,6 +142,9 @@ extension ServerCore {
     mutating func log(_ proposal: Proposal) -> Bool {
         context.effects.disk.append(.append(proposal))
         context.load.syncs.noteAppended(proposal.zxid, at: now.monotonicMilliseconds)
+        if snapshotPolicy.rollsEarly(afterAppending: proposal.bytes.readableBytes) {
+            context.effects.disk.append(.rollLog)
+        }
         return snapshotPolicy.isDue(
             afterAppending: proposal.bytes.readableBytes, operations: proposal.operationCount,
             nodes: tree.nodeCount)

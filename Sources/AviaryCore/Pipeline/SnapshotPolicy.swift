@@ -25,6 +25,15 @@ struct SnapshotPolicy: Sendable {
         drawThresholds()
     }
 
+    /// Whether the log is to be rolled after this transaction, shortly before its size causes a snapshot.
+    ///
+    /// A snapshot lacks the last transactions before it, which are not applied yet, so their file is kept
+    /// as long as the snapshot. This keeps that file to an eighth of the size.
+    func rollsEarly(afterAppending byteCount: Int) -> Bool {
+        let mark = sizeThreshold - sizeThreshold / 8
+        return bytes <= mark && mark < bytes + byteCount && bytes + byteCount <= sizeThreshold
+    }
+
     /// Counts an appended transaction.
     ///
     /// - Returns: whether the log is to be rolled and a snapshot to be written now.

@@ -72,7 +72,8 @@ package struct DataTree: ~Copyable, Sendable {
     package var snapshot: TreeSnapshot {
         TreeSnapshot(
             zxid: lastProcessedZxid, digest: digest, sessions: sessions, acls: acls, nodes: nodes,
-            extendedTypes: extendedTypes, memoryBytes: memoryBytes)
+            extendedTypes: extendedTypes, memoryBytes: memoryBytes,
+            approximateDataSize: approximateDataSize)
     }
 
     /// The number of nodes. Unlike Apache's, it counts the root once.

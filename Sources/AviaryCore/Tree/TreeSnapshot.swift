@@ -14,6 +14,8 @@ package struct TreeSnapshot: Sendable {
     let extendedTypes: Bool
     /// See `DataTree.memoryBytes`.
     let memoryBytes: Int
+    /// The bytes of all paths and data.
+    package let approximateDataSize: Int
 
     /// A copy that keeps `lease` alive for as long as it, or any cursor over it, holds the nodes.
     package func retaining(_ lease: any AnyObject & Sendable) -> TreeSnapshot {

@@ -17,7 +17,7 @@ extension DiskThreads {
         let need: Purger.Store.Need? =
             switch order {
             case .truncate, .reloadTree: nil
-            case .installSnapshot: .snapshot
+            case .installSnapshot(let tree): .failedSnapshot(tree)
             default: .markers
             }
         let isTransient = { (error: StorageError) in error.isOutOfSpace && need != nil }

@@ -274,6 +274,20 @@ final class DiskThreads: Sendable {
     var isLogWritable: Bool { health.withLock { !$0.isStalled } }
     var isDataDirWritable: Bool { dataDirHealth.withLock { !$0.isStalled } }
 
+    private func writePaced(
+        _ snapshot: TreeSnapshot, to store: inout Purger.Store, unless isCancelled: () -> Bool
+    ) throws(StorageError) {
+        var pace = Pace(bytesPerSecond: Self.snapshotBytesPerSecond)
+        try store.write(snapshot) { count throws(StorageError) in
+            if isCancelled() { throw StorageError(.failed, "the snapshot was cancelled") }
+            if hurriesSnapshots.load(ordering: .relaxed) {
+                pace = Pace(bytesPerSecond: Self.snapshotBytesPerSecond)
+            } else {
+                pace.wrote(count)
+            }
+        }
+    }
+
     private func write(_ snapshot: TreeSnapshot, _ driver: ServerDriver) {
         let snapshot = driver.oldTrees.lease(snapshot, to: .snapshot, end: cancelSnapshots)
         let ordered = cancellations.load(ordering: .sequentiallyConsistent)
@@ -288,16 +302,9 @@ final class DiskThreads: Sendable {
                 if isCancelled() { return }
                 let start = Clock.now.monotonicMilliseconds
                 do throws(StorageError) {
-                    var pace = Pace(bytesPerSecond: Self.snapshotBytesPerSecond)
-                    try store.write(snapshot) { count throws(StorageError) in
-                        if isCancelled() {
-                            throw StorageError(.failed, "the snapshot was cancelled")
-                        }
-                        if self.hurriesSnapshots.load(ordering: .relaxed) {
-                            pace = Pace(bytesPerSecond: Self.snapshotBytesPerSecond)
-                        } else {
-                            pace.wrote(count)
-                        }
+                    try self.purger.withRoom(for: snapshot, in: &store) {
+                        store throws(StorageError) in
+                        try self.writePaced(snapshot, to: &store, unless: isCancelled)
                     }
                     let taken = Clock.now.monotonicMilliseconds - start
                     self.measured.withLock { $0.snapshotTimes.add(taken) }
@@ -311,8 +318,6 @@ final class DiskThreads: Sendable {
                     if isCancelled() { return self.logger.info("snapshot cancelled") }
                     self.measured.withLock { $0.snapshotErrors += 1 }
                     self.logger.error("snapshot failed", metadata: ["error": "\(error)"])
-                    // Only a snapshot that succeeds is followed by a purge, so make room for the next.
-                    if error.isOutOfSpace { self.purger.makeRoom(in: &store, for: .snapshot) }
                 }
             }
             driver.enter { core, effects, now in

@@ -37,13 +37,31 @@ final class Purger: Sendable {
                 "the disk is filling, so less history is kept than autopurge.retainTime or retainBytes asks"
             )
         }
-        _ = try dropOldest(from: &store, for: .cycle)
+    }
+
+    /// Makes room for a snapshot, and calls `write`. If the disk fills up all the same, tries again for as
+    /// long as there are files to give up.
+    func withRoom(
+        for snapshot: TreeSnapshot, in store: inout Store,
+        write: (inout Store) throws(StorageError) -> Void
+    ) throws(StorageError) {
+        // A file that cannot be deleted is reported below, if it matters.
+        _ = try? dropOldest(from: &store, for: .snapshot(snapshot))
+        while true {
+            do throws(StorageError) {
+                return try write(&store)
+            } catch {
+                guard error.isOutOfSpace, makeRoom(in: &store, for: .failedSnapshot(snapshot))
+                else {
+                    throw error
+                }
+            }
+        }
     }
 
     /// Call after a write has found a disk full.
     ///
     /// - Returns: whether any files were deleted.
-    @discardableResult
     func makeRoom(in store: inout Store, for need: Store.Need) -> Bool {
         do throws(StorageError) {
             guard try store.freeDiskSpace() else { return try dropOldest(from: &store, for: need) }

@@ -1,17 +1,23 @@
+package import AviaryCore
 import AviaryWire
 
 extension SnapshotStore where Files: ~Copyable {
     /// What a nearly full volume needs room for.
     package enum Need: Sendable {
-        /// Everything that is written until the next purge.
-        case cycle
-        case snapshot
+        /// A snapshot that is about to be written and, if possible, the log until the next one.
+        case snapshot(TreeSnapshot)
+        /// A snapshot that has just proved larger than the free space.
+        case failedSnapshot(TreeSnapshot)
         /// A batch of this size in the log.
         case log(byteCount: Int)
         /// Small files beside the snapshots, such as the epochs.
         case markers
     }
 
+    private typealias ByteCounts = (snapshots: Int, logs: Int)
+
+    /// A node's stat and ACL reference, and the lengths of its path and data.
+    private static var bytesPerNode: Int { 76 }
     /// With two, the data survives damage to the newest.
     private static var minimumSnapshots: Int { 2 }
     /// Covers small files, and the rounding to blocks.
@@ -26,8 +32,8 @@ extension SnapshotStore where Files: ~Copyable {
     {
         let (entries, logs) = (try files.list(), LogFile.sorted(try logFiles.list()))
         let snapshots = SnapshotFile.sorted(entries)
-        let wanted = Self.byteCounts(for: need, snapshots, logs)
-        func hasRoom(from start: Zxid) -> Bool {
+        let (required, wanted) = byteCounts(for: need, snapshots, logs, disks)
+        func hasRoom(for wanted: ByteCounts, from start: Zxid) -> Bool {
             let spare = (
                 snapshots: snapshots.filter { $0.zxid < start }.reduce(-wanted.snapshots) {
                     $0 + $1.size
@@ -40,14 +46,18 @@ extension SnapshotStore where Files: ~Copyable {
                     && disks.logDisk.free + spare.logs >= 0
         }
         // A size of 0 means that the space is unknown.
-        guard disks.snapshotDisk.size > 0, disks.logDisk.size > 0, !hasRoom(from: .none),
+        guard disks.snapshotDisk.size > 0, disks.logDisk.size > 0,
+            !hasRoom(for: wanted, from: .none),
             !entries.contains(where: {
                 $0.name == Repair.marker || Replacement.markers.contains($0.name)
-            }),
-            let start = snapshots.map(\.zxid).first(where: hasRoom),
-            newestIntact(Self.minimumSnapshots, of: snapshots.filter { $0.zxid >= start }).count
-                == Self.minimumSnapshots
+            })
         else { return [] }
+        let kept = newestIntact(Self.minimumSnapshots, of: snapshots)
+        guard kept.count == Self.minimumSnapshots, let latest = kept.last?.zxid,
+            hasRoom(for: required, from: latest)
+        else { return [] }
+        let start =
+            snapshots.map(\.zxid).first { $0 < latest && hasRoom(for: wanted, from: $0) } ?? latest
         let names = (
             snapshots.filter { $0.zxid < start }.map(\.name),
             LogFile.before(start, in: logs).map(\.name)
@@ -57,16 +67,26 @@ extension SnapshotStore where Files: ~Copyable {
         return names.0 + names.1
     }
 
-    private static func byteCounts(for need: Need, _ snapshots: [SnapshotFile], _ logs: [LogFile])
-        -> (snapshots: Int, logs: Int)
-    {
-        // The tree may have grown, and the intervals between snapshots vary by a factor of two.
-        let snapshot = (snapshots.last?.size ?? 0) * 5 / 4 + marginBytes
-        return switch need {
-        case .cycle: (snapshot, 2 * (logs.suffix(2).map(\.size).max() ?? 0))
-        case .snapshot: (snapshot, 0)
-        case .log(let byteCount): (0, byteCount + marginBytes)
-        case .markers: (marginBytes, 0)
+    private func byteCounts(
+        for need: Need, _ snapshots: [SnapshotFile], _ logs: [LogFile],
+        _ disks: Retention.Conditions
+    ) -> (required: ByteCounts, wanted: ByteCounts) {
+        let required: ByteCounts
+        switch need {
+        case .snapshot(let tree):
+            let size = (fileBytes(of: tree) ?? snapshots.last?.size ?? 0) + Self.marginBytes
+            let recent = logs.filter { $0.zxid > snapshots.last?.zxid ?? .zero }
+            return ((size, 0), (size, recent.reduce(0) { $0 + $1.size }))
+        case .failedSnapshot(let tree):
+            required = (max(fileBytes(of: tree) ?? 0, disks.snapshotDisk.free + 1), 0)
+        case .log(let byteCount): required = (0, byteCount + Self.marginBytes)
+        case .markers: required = (Self.marginBytes, 0)
         }
+        return (required, required)
+    }
+
+    /// The size of a snapshot's nodes; nil if that depends on how well they compress.
+    private func fileBytes(of tree: TreeSnapshot) -> Int? {
+        compression == .none ? tree.approximateDataSize + tree.nodeCount * Self.bytesPerNode : nil
     }
 }

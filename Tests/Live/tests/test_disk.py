@@ -12,7 +12,7 @@ import time
 import unittest
 
 import harness
-from harness import ensembles, rawclient
+from harness import ensembles, operations, rawclient
 from harness.marks import needs_apache
 
 ROOM = 12 << 20
@@ -101,6 +101,27 @@ class FullDisk(unittest.TestCase):
         self.write(3 * ROOM // 10_000)
         self.assertGreater(len(self.snapshots()), 2)
         self.assertIn('the oldest snapshots and logs were deleted early', self.server.log_text())
+
+    def overwrite_a_tree(self, byte_count, *settings):
+        """Writes three times the size of the disk, slowly enough for each snapshot to end first."""
+        self.serve(*settings)
+        writer, count = self.server.client(), byte_count // 10_080
+        for number in range(3 * ROOM // 10_000):
+            request = operations.create if number < count else operations.set_data
+            self.assertEqual(0, writer.call(*request(f'/{number % count}', os.urandom(10_000))).error)
+            harness.wait_until(lambda: not any((self.server.data / 'version-2').glob('tmp.*')), what='a snapshot')
+        self.assertNotIn('snapshot failed', self.server.log_text())
+        self.assertEqual(10_000, len(value(self.server.restart().client(), '/1')))
+
+    def test_a_disk_with_room_for_three_snapshots_never_fills(self):
+        self.overwrite_a_tree(ROOM * 22 // 100)
+
+    def test_room_is_made_for_compressed_snapshots(self):
+        self.overwrite_a_tree(ROOM * 22 // 100, 'snapshot.compression.method=gz')
+
+    def test_nothing_goes_early_while_the_next_snapshot_and_its_log_fit(self):
+        self.overwrite_a_tree(ROOM // 9)
+        self.assertNotIn('deleted early', self.server.log_text())
 
     def test_a_server_starts_on_a_full_disk_with_a_torn_log(self):
         self.serve('snapCount=100', 'autopurge.snapRetainCount=30')
