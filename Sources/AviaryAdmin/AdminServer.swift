@@ -151,6 +151,7 @@ package struct AdminServer: AdminService {
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     try channel.keepFromChildren()
+                    try routes.monitor.meter(channel)
                     let handler = AdminHandler(channel, routes, limits.value)
                     let pipeline = channel.pipeline.syncOperations
                     if let tls {

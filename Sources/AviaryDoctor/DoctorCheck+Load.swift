@@ -197,6 +197,7 @@ extension DoctorCheck {
         ),
         ("memory_connection_bytes", "connections", "spread the clients over more members"),
         ("memory_buffer_bytes", "buffers", "find the slow readers with aviary top"),
+        ("memory_socket_bytes", "socket buffers", "spread the clients over more members"),
         ("memory_old_tree_bytes", "old versions of the tree", "speed up backups and feed readers"),
         (
             "memory_unexplained_bytes", "unexplained",
@@ -204,9 +205,12 @@ extension DoctorCheck {
         ),
     ]
 
-    /// Skips Apache's servers, which do not report a memory limit.
+    /// Skips Apache's servers, which do not report a memory limit. Releases up to 0.6.0 report only
+    /// their resident memory.
     private static let memory = ofValues("memory") { member, _ in
-        guard let used = member.now.value("memory_resident_bytes"),
+        guard
+            let used = member.now.value("memory_used_bytes")
+                ?? member.now.value("memory_resident_bytes"),
             let limit = member.now.value("memory_limit_bytes"), limit > 0, used >= 0.6 * limit
         else { return nil }
         let uses = memoryUses.compactMap { use in

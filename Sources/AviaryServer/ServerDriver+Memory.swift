@@ -27,15 +27,20 @@ extension ServerDriver {
     /// Frees what bursts have left. Near the limit, free pages go back to the system whatever that costs.
     func tidyMemory() {
         enter { core, _, _ in core.releaseIdleQueues() }
-        let limit = memoryGauge.withLock { $0.limitBytes }
-        disk.tidyMemory(
-            isUrgent: usedBytes(of: limit) ?? 0 > limit / 4 * 3 && memoryUse.unexplained > limit / 8
-        )
+        let (limit, use) = (memoryGauge.withLock { $0.limitBytes }, memoryUse)
+        if use.total > limit / 4 * 3, use.unexplained > limit / 8 {
+            trimmer.trim()
+        } else {
+            disk.tidyMemory()
+        }
     }
 
     var memoryUse: MemoryUse {
         let used = usedBytes(of: memoryGauge.withLock { $0.limitBytes })
-        return state.withLock { $0.core.memoryUse(processBytes: used, oldTrees: oldTrees.all) }
+        let sockets = sockets.withLock { $0.use }
+        return state.withLock {
+            $0.core.memoryUse(processBytes: used, sockets: sockets, oldTrees: oldTrees.all)
+        }
     }
 
     private func usedBytes(of limit: Int) -> Int? {
@@ -48,11 +53,15 @@ extension ServerDriver {
             gauge.loggedBytes = 0
             return gauge.limitBytes
         }
+        let time = Clock.now.monotonicMilliseconds
+        let sockets = sockets.withLock { $0.measure(limitBytes: limit, at: time) }
         // The core compares the measurement with its counts, so both are taken under its lock.
-        let remedies = enter { core, effects, _ in
+        let remedies = enter { core, effects, now in
             core.limitMemory(
-                to: limit, usedBytes: usedBytes(of: limit), oldTrees: oldTrees.all, into: &effects)
+                to: limit, usedBytes: usedBytes(of: limit), sockets: sockets,
+                oldTrees: oldTrees.all, at: now, into: &effects)
         }
+        if remedies.trims { trimmer.trim() }
         disk.hurriesSnapshots.store(remedies.hurriesSnapshots, ordering: .relaxed)
         for reader in remedies.endedReaders where oldTrees.end(reader) > 0 {
             let ended =

@@ -77,6 +77,8 @@ final class ServerDriver: Sendable {
     private let lastLoss = Mutex<Zxid?>(nil)
     /// The memory limit, and the bytes logged since the memory was last measured.
     let memoryGauge = Mutex((limitBytes: Int.max, loggedBytes: 0))
+    let sockets = FairLock(SocketLedger())
+    let trimmer = HeapTrimmer()
     /// False if the process's memory also belongs to an application.
     let ownsProcess: Bool
     /// Called on a fatal error.

@@ -13,7 +13,7 @@ package enum Clock {
     package static var wallMilliseconds: Int64 { read(CLOCK_REALTIME) / 1_000_000 }
 
     /// The CPU time used by the calling thread.
-    static var threadMicroseconds: Int64 { read(CLOCK_THREAD_CPUTIME_ID) / 1000 }
+    package static var threadMicroseconds: Int64 { read(CLOCK_THREAD_CPUTIME_ID) / 1000 }
     package static var processSeconds: Double { Double(read(CLOCK_PROCESS_CPUTIME_ID)) / 1e9 }
     package static var monotonicNanoseconds: Int64 { read(CLOCK_MONOTONIC) }
 

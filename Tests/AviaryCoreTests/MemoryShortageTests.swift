@@ -12,9 +12,12 @@ struct MemoryShortageTests {
     private var use: MemoryUse { harness.core.memoryUse(processBytes: nil, oldTrees: []) }
 
     @discardableResult
-    private func measure(_ bytes: Int, _ oldTrees: [OldTree] = []) -> MemoryRemedies {
+    private func measure(_ bytes: Int, _ oldTrees: [OldTree] = [], queues: [SocketUse.Queues] = [])
+        -> MemoryRemedies
+    {
         harness.core.limitMemory(
-            to: Self.limit, usedBytes: bytes, oldTrees: oldTrees, into: &harness.effects)
+            to: Self.limit, usedBytes: bytes, sockets: SocketUse(queues: queues),
+            oldTrees: oldTrees, at: harness.now, into: &harness.effects)
     }
 
     private func watcher(of count: Int, named name: String) -> TestClient {
@@ -26,6 +29,47 @@ struct MemoryShortageTests {
     private func isClosed(_ client: TestClient) -> Bool {
         _ = client.replies()
         return client.isClosed
+    }
+
+    /// - Returns: nil if the connection was closed without an answer.
+    private func resume(_ session: SessionID) throws -> TestClient? {
+        let client = try #require(harness.connect())
+        client.shake(session: session, password: session.password)
+        harness.persist()
+        guard let response = client.connectResponse() else {
+            #expect(client.isClosed)
+            client.disconnect()
+            return nil
+        }
+        #expect(response.session == session)
+        return client
+    }
+
+    private func admitsNewSession() -> Bool {
+        let client = harness.client()
+        defer { client.disconnect() }
+        return !isClosed(client)
+    }
+
+    private func evict(_ client: TestClient) {
+        measure(1_410_000)
+        #expect(isClosed(client))
+        client.disconnect()
+        for _ in 0..<5 { harness.advance(milliseconds: 5) }
+    }
+
+    private func encryptedClients(_ count: Int) -> [TestClient] {
+        let clients = (0..<count).map { _ in harness.client() }
+        for client in clients { harness.core.secured(client.id, certificate: nil) }
+        return clients
+    }
+
+    private func output(_ bytes: Int, of client: TestClient, stalledFor time: Int64 = 0)
+        -> SocketUse.Queues
+    {
+        var queues = SocketUse.Queues(of: client.id)
+        (queues.output, queues.stalledMilliseconds) = (bytes, time)
+        return queues
     }
 
     /// An old tree that keeps about 200 kB.
@@ -77,8 +121,135 @@ struct MemoryShortageTests {
         let resumed = try #require(harness.connect())
         resumed.shake(session: SessionID(99))
         #expect(resumed.connectResponse() != nil)
+        measure(1_450_000)
+        #expect(clients.count(where: isClosed) == 0)
         measure(1_490_000)
         #expect(clients.count(where: isClosed) == 1)
+    }
+
+    @Test func `estimates above the limit refuse nobody while the measured use is low`() throws {
+        let clients = encryptedClients(60)
+        #expect(use.connections > Self.limit)
+        measure(1_200_000)
+        #expect(clients.count(where: isClosed) == 0 && admitsNewSession())
+        #expect(clients[0].create("/node")?.error == 0)
+    }
+
+    @Test func `the margin for growing connections is taken only from new sessions`() throws {
+        let clients = encryptedClients(30)
+        measure(1_240_000)
+        #expect(admitsNewSession())
+        measure(1_250_000)
+        #expect(!admitsNewSession())
+        measure(1_440_000)
+        #expect(try resume(clients[0].session) != nil)
+        measure(1_450_000)
+        #expect(try resume(clients[1].session) == nil)
+    }
+
+    @Test func `connections since the last measurement count against its room`() {
+        _ = watcher(of: 700, named: "a")
+        measure(1_400_000 - 5 * 8192)
+        #expect((0..<8).count { _ in !isClosed(harness.client()) } == 5)
+    }
+
+    @Test func `the largest watcher stays up to seven eighths of the limit`() {
+        let controller = watcher(of: 8190, named: "a")
+        measure(1_400_000)
+        #expect(!isClosed(controller))
+        measure(1_400_001)
+        #expect(isClosed(controller))
+    }
+
+    @Test func `a remedy that has worked is not repeated on the next largest watcher`() {
+        let (second, first) = (watcher(of: 1000, named: "a"), watcher(of: 6000, named: "b"))
+        measure(1_490_000)
+        #expect(isClosed(first))
+        first.disconnect()
+        for _ in 0..<5 { harness.advance(milliseconds: 5) }
+        #expect(measure(1_490_000).trims)
+        #expect(!isClosed(second) && admitsNewSession())
+        #expect(!measure(1_400_000).trims)
+    }
+
+    @Test func `a session whose watches do not fit expires at its timeout, and not before`() throws
+    {
+        let leaker = watcher(of: 6000, named: "a")
+        _ = leaker.create("/lock", flags: 1)
+        evict(leaker)
+        var seconds = 0
+        while harness.core.tree.sessions[leaker.session] != nil, seconds < 30 {
+            measure(1_410_000)
+            #expect(try resume(leaker.session) == nil)
+            harness.advance(milliseconds: 1000)
+            seconds += 1
+        }
+        #expect((10...12).contains(seconds))
+        #expect(harness.client().create("/lock", flags: 1)?.error == 0)
+        let late = try #require(harness.connect())
+        late.shake(session: leaker.session, password: leaker.session.password)
+        harness.persist()
+        #expect(late.connectResponse()?.timeoutMilliseconds == 0)
+    }
+
+    @Test func `an evicted session resumes as soon as its watches fit`() throws {
+        let controller = watcher(of: 6000, named: "a")
+        let fitting = 1_400_000 - use.watches - 8192
+        evict(controller)
+        measure(fitting + 1)
+        #expect(try resume(controller.session) == nil)
+        measure(fitting)
+        #expect(try resume(controller.session) != nil)
+    }
+
+    @Test func `a session is not taken back into room that has proved too small`() throws {
+        let controller = watcher(of: 6000, named: "a")
+        evict(controller)
+        measure(250_000)
+        let again = try #require(try resume(controller.session))
+        for number in 0..<6000 { _ = again.exists("/a-\(number)", watch: true) }
+        evict(again)
+        measure(250_000)
+        #expect(try resume(controller.session) == nil)
+        measure(150_000)
+        #expect(try resume(controller.session) != nil)
+    }
+
+    @Test func `connections that have grown are closed last, and only while the use rises`() {
+        let clients = encryptedClients(30)
+        measure(1_525_000)
+        #expect(clients.count(where: isClosed) == 0)
+        for _ in 0..<3 { measure(1_520_000, queues: [output(10_000, of: clients[7])]) }
+        #expect(clients.filter(isClosed).map(\.id) == [clients[7].id])
+        measure(1_560_000)
+        #expect(clients.count(where: isClosed) == 3)
+    }
+
+    @Test func `output in sockets delays large replies, and drops only a stalled client`() {
+        let (slow, stalled, waiting) = (harness.client(), harness.client(), harness.client())
+        _ = waiting.create("/large", String(repeating: "x", count: 50_000))
+        func measure(each bytes: Int, stalledFor time: Int64) {
+            self.measure(
+                300_000,
+                queues: [output(bytes, of: slow), output(bytes, of: stalled, stalledFor: time)])
+        }
+        measure(each: 140_000, stalledFor: 60_000)
+        #expect(waiting.ask(.read(.getData, "/large"))?.error == 0)
+        measure(each: 160_000, stalledFor: 4999)
+        #expect(waiting.ask(.read(.getData, "/large")) == nil && !isClosed(stalled))
+        measure(each: 160_000, stalledFor: 5000)
+        #expect(isClosed(stalled) && !isClosed(slow))
+        #expect(waiting.replies().map(\.error) == [0])
+    }
+
+    @Test func `caches are dropped only in a shortage`() {
+        var (measured, use) = (MeasuredMemory(), MemoryUse(caches: 200_000, watches: 500_000))
+        let limits = [1_400_000, 1_450_000].map { bytes in
+            use.process = bytes
+            measured.record(use, limitBytes: Self.limit)
+            return measured.cacheLimitBytes
+        }
+        #expect(limits == [200_000, 150_000])
     }
 
     @Test func `a value that is overwritten repeatedly counts once for an old tree`() {
@@ -91,7 +262,7 @@ struct MemoryShortageTests {
 
     @Test func `exports end before a connection is closed`() {
         let (old, client) = (oldTree(for: .export), watcher(of: 1500, named: "a"))
-        #expect(measure(1_300_000, [old]).endedReaders.isEmpty)
+        #expect(measure(1_400_000, [old]).endedReaders.isEmpty)
         #expect(measure(1_420_000, [old]).endedReaders == [.export])
         #expect(!isClosed(client))
     }
@@ -100,7 +271,7 @@ struct MemoryShortageTests {
         var old = oldTree(for: .snapshot)
         #expect(!measure(600_000, [old]).hurriesSnapshots)
         #expect(measure(1_300_000, [old]).hurriesSnapshots)
-        #expect(measure(1_420_000, [old]).endedReaders.isEmpty)
+        #expect(measure(1_450_000, [old]).endedReaders.isEmpty)
         #expect(measure(1_480_000, [old]).endedReaders == [.snapshot])
         old.reader = .learner
         #expect(measure(1_590_000, [old]).endedReaders.isEmpty)

@@ -13,9 +13,11 @@ def run(script, *words):
 
 
 class Campaign(unittest.TestCase):
-    def test_each_listed_campaign_has_a_link(self):
+    def test_every_link_names_a_campaign(self):
         links = [path.name for path in SCRIPTS.iterdir() if path.is_symlink() and path.resolve().name == "campaign"]
-        self.assertCountEqual(links, re.findall(r"(?m)^    ([a-z-]+)", run("campaign", "--help").stdout))
+        # These are released names. Later campaigns get no link.
+        self.assertEqual(17, len(links))
+        self.assertLessEqual(set(links), set(re.findall(r"(?m)^    ([a-z-]+)", run("campaign", "--help").stdout)))
 
     def test_options_reach_the_campaign_by_name_and_by_link(self):
         for words in (["campaign", "crash-test"], ["crash-test"]):

@@ -107,6 +107,8 @@ struct BufferLedger: Sendable {
     private(set) var readAheadBytes = 0
     /// The unsent output of the change feed's streams; see `ServerCore.chargeFeed`.
     var streamBytes = 0
+    /// The output in the connections' sockets at the last measurement.
+    var socketBytes = 0
     /// The bytes saved by sharing pieces: the sum of the connections' usage minus `usage`.
     private(set) var savedBytes = 0
     private var referenceCounts: [Share: Int] = [:]

@@ -31,6 +31,8 @@ package enum ConnectionEnd: Hashable, Sendable {
     case throttled
     /// Memory is too short for another connection.
     case outOfMemory
+    /// The session was closed here for its watches, and there are still not this many bytes for them.
+    case noRoomForWatches(SessionID, bytes: Int)
     /// The client has seen a later transaction than this server has.
     ///
     /// - Parameter isLost: true if the transaction may have been lost; false if this server is
@@ -60,6 +62,8 @@ package enum ConnectionEnd: Hashable, Sendable {
     case unfinishedRequest(bytes: Int)
     /// Memory is short, and the client's watches take this many bytes.
     case watchMemory(bytes: Int)
+    /// Memory is nearly used up, and no connection holds more than these bytes.
+    case memoryExhausted(bytes: Int)
 }
 
 /// A client connection that was refused or closed by the server.
@@ -86,8 +90,16 @@ extension ConnectionEnd {
     var discardsBacklog: Bool {
         switch self {
         case .sessionOver, .movedOn, .roleChanged, .barred, .shed, .leaderLagging, .unreadReplies,
-            .watchMemory:
+            .watchMemory, .memoryExhausted:
             true
+        default: false
+        }
+    }
+
+    /// Whether the connection is reset, because an orderly close would keep its memory for seconds.
+    var resets: Bool {
+        switch self {
+        case .watchMemory, .memoryExhausted: true
         default: false
         }
     }

@@ -10,7 +10,12 @@ extension ConnectionTable {
     private static let minimumShareBytes = 4096
     /// The cost of an idle connection, and what TLS adds to it.
     private static let bytesPerConnection = 8 << 10
-    private static let bytesPerEncryption = 64 << 10
+    private static let bytesPerEncryption = 24 << 10
+    /// The pages of the TLS buffers that only large requests and replies touch.
+    private static let growthPerEncryption = 32 << 10
+
+    /// How much the connections can grow beyond `fixedBytes`.
+    var growthBytes: Int { encryptedCount * Self.growthPerEncryption }
 
     var fixedBytes: Int {
         count &* Self.bytesPerConnection &+ encryptedCount &* Self.bytesPerEncryption
@@ -24,7 +29,7 @@ extension ConnectionTable {
     private var claimedBytes: Int {
         @inline(__always) get {
             buffers.usage.total &+ throttle.outstandingCost &+ throttle.expectedReplyBytes
-                &+ grantedBytes &+ buffers.streamBytes
+                &+ grantedBytes &+ buffers.streamBytes &+ buffers.socketBytes
         }
     }
 
@@ -106,6 +111,23 @@ extension ConnectionTable {
         grantMemory(&context)
     }
 
+    /// Counts the output in the sockets. A client whose whole backlog is there can stall too, although
+    /// its socket is never reported as unwritable.
+    mutating func record(_ sockets: SocketUse, _ context: inout StepContext) {
+        buffers.socketBytes = sockets.replyBytes
+        let limit = context.settings.stallMilliseconds
+        let stalled = sockets.queues.filter { $0.stalledMilliseconds >= limit }
+        for queues in stalled.sorted(by: { $0.stalledMilliseconds > $1.stalledMilliseconds }) {
+            guard needsRoom else { break }
+            guard let id = queues.connection, contains(id), !self[id.slot].flow.isBlocked else {
+                continue
+            }
+            buffers.socketBytes -= queues.output
+            drop(id.slot, socketBytes: queues.output, &context)
+        }
+        grantMemory(&context)
+    }
+
     // MARK: Grants
 
     /// Passes free memory on to the waiting connections. Partial frames go first, and one of them
@@ -167,6 +189,8 @@ extension ConnectionTable {
 
     // MARK: Dropping
 
+    private var needsRoom: Bool { isShortOfMemory || !hugeReplyWaiters.isEmpty }
+
     /// While memory is short, drops the connections that have been stalled for longest. Asks the
     /// driver for fresh reports on the others.
     mutating func sweepBacklogs(_ context: inout StepContext) {
@@ -183,9 +207,7 @@ extension ConnectionTable {
             let isOverdue =
                 seenAt - since >= context.settings.stallMilliseconds
                 && time - seenAt <= 2 * BufferLedger.sweepMilliseconds
-            if isOverdue,
-                isShortOfMemory || !hugeReplyWaiters.isEmpty || self[slot].phase == .closing
-            {
+            if isOverdue, needsRoom || self[slot].phase == .closing {
                 drop(slot, &context)
             } else if self[slot].flow.isBlocked {
                 listAgain(slot, &context)
@@ -219,15 +241,16 @@ extension ConnectionTable {
         }
     }
 
-    private mutating func drop(_ slot: UInt32, _ context: inout StepContext) {
+    private mutating func drop(_ slot: UInt32, socketBytes: Int = 0, _ context: inout StepContext) {
         if self[slot].phase != .closing { context.statistics.backlogsDropped += 1 }
         let usage = self[slot].flow.buffers.usage
         discardBuffers(of: slot, &context)
         self[slot].flow.discardsBacklog = true
         close(
             slot,
-            usage.output > 0
-                ? .unreadReplies(bytes: usage.total) : .unfinishedRequest(bytes: usage.input),
+            usage.output + socketBytes > 0
+                ? .unreadReplies(bytes: usage.total + socketBytes)
+                : .unfinishedRequest(bytes: usage.input),
             &context)
         grantMemory(&context)
     }

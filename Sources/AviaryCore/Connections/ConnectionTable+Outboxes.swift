@@ -29,7 +29,7 @@ extension ConnectionTable {
         outbox.withheldBytes = isWithheld ? byteCount : 0
         outbox.firedEvents = exchange(&self[slot].flow.firedEvents, with: 0)
         outbox.discardsBacklog = self[slot].flow.discardsBacklog
-        if next == .close, case .watchMemory = self[slot].end { outbox.resets = true }
+        if next == .close, self[slot].end?.resets == true { outbox.resets = true }
         if next == .close, case .stopping = self[slot].end { outbox.lingers = true }
         outbox.inputBytes = self[slot].flow.input.byteCount
         outbox.wantsInput = wantsInput(slot)

@@ -12,8 +12,9 @@ struct ConnectionTable: ~Copyable, Sendable {
     var encryptedCount = 0
     /// False in the last part of a drain.
     var takesRequests = true
-    /// How short memory remained after the last remedies, which decides who may connect.
-    var pressure = MemoryPressure.none
+    /// The memory that the remedies are freeing, which the last measurement still included.
+    var freeingBytes = 0
+    var evicted = EvictedSessions()
     /// The number of connections from each address.
     private var countsByHost: [ByteString: Int] = [:]
     /// Connections that have not sent a connect request, in arrival order.

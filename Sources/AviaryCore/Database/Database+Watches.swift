@@ -37,12 +37,20 @@ extension Database {
     /// Drops the path ids of watches that have fired. The list must double in size before the next
     /// cleanup, which amortizes the cost.
     private mutating func dropStaleWatches(of slot: UInt32, _ connections: inout ConnectionTable) {
-        var live: [UInt32] = []
-        // Deduplicate by sorting, which is much faster than a set: the ids are mostly sorted.
-        for number in connections[slot].watched.sorted()
-        where number != live.last && watches.isLive(number, slot: slot) {
-            live.append(number)
+        var live = exchange(&connections[slot].watched, with: [])
+        // Deduplicate by sorting, which is much faster than a set: the ids are mostly sorted. The list
+        // can take megabytes, so it is not copied.
+        live.sort()
+        var kept = 0
+        for index in live.indices
+        where (kept == 0 || live[index] != live[kept - 1])
+            && watches.isLive(live[index], slot: slot)
+        {
+            live[kept] = live[index]
+            kept += 1
         }
+        live.removeLast(live.count - kept)
+        if kept < live.capacity / 8 { live = live.map(\.self) }
         connections[slot].watched = live
         connections[slot].watchedLimit = max(64, 2 * live.count)
     }

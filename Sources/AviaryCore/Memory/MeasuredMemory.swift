@@ -1,55 +1,88 @@
-/// Derives limits from the measured memory of the process. Holes in the heap lower the limit of the
-/// tree. What the member holds for others makes a shortage, which it relieves by itself.
+/// Decides from the measured memory how much room is left for clients, buffers and the tree.
+///
+/// The estimates in `MemoryUse` never add to a measurement. They only say which part of it can be
+/// freed, and how it has changed since.
 struct MeasuredMemory: Hashable, Sendable {
+    private(set) var thresholds = MemoryThresholds(limit: .max)
+    private(set) var use = MemoryUse()
     private(set) var treeLimitBytes = Int.max
     private(set) var bufferLimitBytes = Int.max
-    /// The memory that the member may hold for others; see `MemoryUse.held`.
-    private(set) var allowanceBytes = Int.max
-    /// The part of the allowance that is left for caches.
     private(set) var cacheLimitBytes = Int.max
-    private var heldBytes = 0
-    /// Memory that others have released, and that the process has neither reused nor returned.
+    /// The memory that must go now, because the process keeps growing close to its limit.
+    private(set) var excessBytes = 0
+    /// Memory that clients and readers have released, and that the process has neither reused nor returned.
     private var releasedBytes = 0
     /// The unexplained memory from before that release.
-    private var overheadBytes = 0
+    private var baselineBytes = 0
+    /// The lowest use since the last excess.
+    private var relievedBytes = 0
     /// The last measurement that differed noticeably from the one before.
     private var settledBytes = 0
     /// The tree's size when the process last grew.
     private var fittingTreeBytes = 0
 
-    mutating func record(_ use: MemoryUse, limitBytes: Int) {
-        releasedBytes = max(
-            0, min(releasedBytes + heldBytes - use.held, use.unexplained - overheadBytes))
-        if releasedBytes == 0 { overheadBytes = use.unexplained }
-        heldBytes = use.held
+    /// The memory in use that no estimate covers; negative if they are too high.
+    var overheadBytes: Int { use.residue - releasedBytes }
 
-        let (ownBytes, sixteenth) = (use.tree + use.unexplained, limitBytes / 16)
-        // Buffers may take half of the last eighth, and released memory that proves unusable a quarter.
+    /// Whether only returning released memory to the system can bring the use below a shortage.
+    var needsTrim: Bool { releasedBytes > thresholds.noise && use.total > thresholds.short }
+
+    /// How much more the member may hold for others once its caches are dropped; negative in a shortage.
+    ///
+    /// - Parameters:
+    ///   - margin: lowers the threshold of a shortage, or raises it if negative.
+    ///   - reused: released memory that is certain to be reused, since its former owner returns.
+    func spareBytes(margin: Int = 0, reusing reused: Int = 0) -> Int {
+        guard let process = use.process else { return .max / 2 }
         let room = min(
-            14 * sixteenth - (ownBytes - min(releasedBytes, sixteenth / 2)),
-            15 * sixteenth - ownBytes - use.buffers)
-        // However full the tree is, it leaves the clients this much.
-        allowanceBytes = max(sixteenth, room)
-        cacheLimitBytes = max(0, allowanceBytes - (use.held - use.caches))
-        bufferLimitBytes = max(sixteenth, (limitBytes - ownBytes - use.held) / 4 * 3)
-        // No remedy frees idle connections or holes, so the tree must not push them over the limit.
-        let unyielding = max(0, use.connections + releasedBytes - sixteenth * 3 / 2)
-        limitTree(
-            usedBytes: ownBytes - releasedBytes + unyielding, treeBytes: use.tree,
-            limitBytes: limitBytes)
+            thresholds.short - margin - (process - use.buffers - releasedBytes),
+            thresholds.full - (use.total - min(reused, releasedBytes)))
+        return max(room + use.caches, thresholds.clientShare - min(0, margin) - use.held)
     }
 
-    private mutating func limitTree(usedBytes: Int, treeBytes: Int, limitBytes: Int) {
-        if abs(usedBytes - settledBytes) > limitBytes / 256 {
-            if usedBytes > settledBytes { fittingTreeBytes = treeBytes }
+    mutating func record(_ next: MemoryUse, limitBytes: Int) {
+        let freedBytes = use.releasable - next.releasable
+        (use, thresholds) = (next, MemoryThresholds(limit: limitBytes))
+        releasedBytes = max(0, min(releasedBytes + freedBytes, use.unexplained - baselineBytes))
+        if releasedBytes == 0 { baselineBytes = use.unexplained }
+        cacheLimitBytes = max(0, spareBytes())
+        limitBuffers()
+        limitTree()
+        findExcess()
+    }
+
+    private mutating func limitBuffers() {
+        let others = max(0, use.total - use.buffers - use.sockets.replyBytes)
+        // A quarter of the free memory stays free, for the copies that are made while a reply is built.
+        let room = min((thresholds.limit - others) / 4 * 3, thresholds.full - others)
+        bufferLimitBytes = max(thresholds.clientShare, room)
+    }
+
+    /// What the remedies can free does not count, so that one member's clients cannot stop everyone's writes.
+    private mutating func limitTree() {
+        let freeable =
+            use.caches + use.watches + use.oldTrees + use.buffers + use.sockets.queuedBytes
+        // Connections beyond the tolerance count, or a growing tree would lock their sessions out.
+        let disregarded = min(
+            releasedBytes + min(use.connections, thresholds.tolerance), thresholds.disregarded)
+        let usedBytes = max(0, use.total - freeable - disregarded)
+        if abs(usedBytes - settledBytes) > thresholds.noise {
+            if usedBytes > settledBytes { fittingTreeBytes = use.tree }
             settledBytes = usedBytes
         }
-        let freeBytes = limitBytes - usedBytes
-        // Deletes make holes that new nodes may fit. So the tree may grow back in small steps, for
-        // as long as the process does not grow with it.
-        let regrowth = min(fittingTreeBytes - treeBytes, (freeBytes - limitBytes / 16) / 4)
-        let room = max(regrowth, freeBytes - limitBytes / 8)
+        // Deletes make holes that new nodes may fit. So the tree may grow back, by a quarter of the
+        // remaining memory at a time, for as long as the process does not grow with it.
+        let regrowth = min(fittingTreeBytes - use.tree, (thresholds.full - usedBytes) / 4)
+        let room = max(regrowth, thresholds.short - usedBytes)
         // Without room the limit never rises, or it would follow the use of the reserve for locks.
-        treeLimitBytes = room > 0 ? treeBytes + room : min(treeLimitBytes, treeBytes)
+        treeLimitBytes = room > 0 ? use.tree + room : min(treeLimitBytes, use.tree)
+    }
+
+    /// The process may keep what a remedy has freed, so only further growth is a new excess.
+    private mutating func findExcess() {
+        let usedBytes = use.total - use.caches
+        let isExcess = usedBytes > max(thresholds.exhausted, relievedBytes + thresholds.noise)
+        excessBytes = isExcess ? usedBytes - thresholds.full : 0
+        relievedBytes = isExcess ? usedBytes : min(relievedBytes, usedBytes)
     }
 }

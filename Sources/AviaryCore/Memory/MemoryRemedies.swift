@@ -1,100 +1,126 @@
-/// How far the memory that a member holds for others exceeds its allowance.
-enum MemoryPressure: Comparable, Sendable {
-    case none
-    /// New sessions are refused.
-    case short
-    /// Not even the connection of an existing session fits.
-    case critical
-}
+import AviaryWire
 
 /// Chooses the remedies for a shortage of memory, the mildest first. docs/sizing.md lists them.
 package struct MemoryRemedies: Sendable {
-    typealias Holder = (bytes: Int, slot: UInt32)
+    /// What closing a connection would free.
+    struct Holder: Sendable {
+        let slot: UInt32
+        let watchBytes: Int
+        /// With its watches, its buffers, its socket and itself.
+        let bytes: Int
+    }
 
     /// A connection is far above its fair share with this many times the others' average.
     private static let unfairFactor = 4
 
     /// Whether snapshots are written at full speed.
-    package private(set) var hurriesSnapshots = false
+    package let hurriesSnapshots: Bool
+    /// Whether the driver must return free pages to the system.
+    package let trims: Bool
     /// The readers whose old trees the driver must take away.
     package private(set) var endedReaders: [OldTree.Reader] = []
-    private(set) var closedHolders: [Holder] = []
-    private var shortageBytes = 0
-    private var limitBytes = 0
+    private(set) var closed: [(slot: UInt32, end: ConnectionEnd)] = []
+    private let measured: MeasuredMemory
+    private(set) var freedBytes: Int
 
-    var pressure: MemoryPressure {
-        shortageBytes > limitBytes / 32 ? .critical : shortageBytes > 0 ? .short : .none
-    }
+    private var thresholds: MemoryThresholds { measured.thresholds }
+    private var shortageBytes: Int { -measured.spareBytes() - freedBytes }
 
-    /// Less than this is not worth a remedy that leaves the member short.
-    private var notableBytes: Int { limitBytes / 64 }
-
-    init() {}
-
-    /// - Parameters:
-    ///   - spareBytes: what is left of the allowance once the caches are dropped; negative in a shortage.
-    ///   - holders: the memory of each open connection's watches.
-    init(_ use: MemoryUse, spareBytes: Int, limitBytes: Int, holders: [Holder]) {
-        self.limitBytes = limitBytes
-        shortageBytes = -spareBytes - use.oldTreesByReader[.ending, default: 0]
+    /// - Parameter leavingBytes: the memory of connections that are already being closed.
+    init(_ measured: MeasuredMemory, holders: [Holder], leavingBytes: Int) {
+        self.measured = measured
+        freedBytes = leavingBytes + measured.use.oldTreesByReader[.ending, default: 0]
         // Writes can copy a tree within a second, so it would be too late to hurry in the shortage.
-        hurriesSnapshots = spareBytes < use.tree
-        if pressure == .none { return }
-        end(.export, use)
-        var largest = holders.sorted(by: >)[...]
-        var total = largest.reduce(0) { $0 + $1.bytes }
-        while pressure > .none, let next = largest.first, next.bytes >= notableBytes,
-            next.bytes >= Self.unfairFactor * (total - next.bytes) / max(1, largest.count - 1)
+        hurriesSnapshots = measured.spareBytes() < measured.use.tree
+        trims = measured.needsTrim
+        if shortageBytes > 0 { end(.export) }
+        var open = holders.sorted { ($0.watchBytes, $0.slot) < ($1.watchBytes, $1.slot) }
+        var watchBytes = open.reduce(0) { $0 + $1.watchBytes }
+        while shortageBytes > 0, let most = open.last?.watchBytes, most >= thresholds.notable,
+            most >= Self.unfairFactor * (watchBytes - most) / max(1, open.count - 1)
         {
-            total -= close(largest.removeFirst())
+            watchBytes -= closeForWatches(open.removeLast())
         }
-        if pressure == .critical { end(.snapshot, use) }
+        if shortageBytes > thresholds.tolerance || measured.excessBytes > freedBytes {
+            end(.snapshot)
+        }
         // Many equal holders have no unfair one among them.
-        while pressure == .critical, total > limitBytes / 32 {
-            total -= close(largest.removeFirst())
+        while shortageBytes > thresholds.tolerance, watchBytes > thresholds.tolerance {
+            watchBytes -= closeForWatches(open.removeLast())
         }
+        if measured.excessBytes > freedBytes { closeLargest(of: open) }
     }
 
-    private mutating func end(_ reader: OldTree.Reader, _ use: MemoryUse) {
-        let bytes = use.oldTreesByReader[reader, default: 0]
-        guard bytes >= min(shortageBytes, notableBytes) else { return }
+    private mutating func end(_ reader: OldTree.Reader) {
+        let bytes = measured.use.oldTreesByReader[reader, default: 0]
+        guard bytes > 0, bytes >= min(shortageBytes, thresholds.notable) else { return }
         endedReaders.append(reader)
-        shortageBytes -= bytes
+        freedBytes += bytes
     }
 
-    private mutating func close(_ holder: Holder) -> Int {
-        closedHolders.append(holder)
-        shortageBytes -= holder.bytes
-        return holder.bytes
+    private mutating func closeForWatches(_ holder: Holder) -> Int {
+        closed.append((holder.slot, .watchMemory(bytes: holder.watchBytes)))
+        freedBytes += holder.watchBytes
+        return holder.watchBytes
+    }
+
+    /// The last resort, for connections that have grown since they were admitted.
+    private mutating func closeLargest(of holders: [Holder]) {
+        var total = holders.reduce(0) { $0 + $1.bytes }
+        for holder in holders.sorted(by: { ($0.bytes, $0.slot) > ($1.bytes, $1.slot) }) {
+            guard measured.excessBytes > freedBytes, total > thresholds.clientShare else { return }
+            total -= holder.bytes
+            if holder.watchBytes > holder.bytes / 2 {
+                _ = closeForWatches(holder)
+            } else {
+                closed.append((holder.slot, .memoryExhausted(bytes: holder.bytes)))
+                freedBytes += holder.bytes
+            }
+        }
     }
 }
 
 extension Database {
     /// Applies the remedies that concern connections, and returns them all.
-    mutating func relieve(
-        _ use: MemoryUse, _ connections: inout ConnectionTable, _ context: inout StepContext
-    ) -> MemoryRemedies {
-        let budget = connections.buffers.budget
-        var spareBytes =
-            budget.measured.allowanceBytes - (use.held - use.caches) - watches.imminentBytes
-        var holders: [MemoryRemedies.Holder] = []
-        if spareBytes < 0 {
-            for slot in 0..<UInt32(connections.slots.count) {
-                if connections[slot].exists, connections[slot].phase != .closing {
-                    holders.append((watches.memory[slot], slot))
-                } else {
-                    spareBytes += watches.memory[slot]
-                }
+    mutating func relieve(_ connections: inout ConnectionTable, _ context: inout StepContext)
+        -> MemoryRemedies
+    {
+        let measured = connections.buffers.budget.measured
+        connections.freeingBytes = 0
+        guard measured.spareBytes() < 0 || measured.excessBytes > 0 else {
+            return MemoryRemedies(measured, holders: [], leavingBytes: 0)
+        }
+        var socketBytes = [Int](repeating: 0, count: connections.slots.count)
+        for queues in measured.use.sockets.queues {
+            guard let id = queues.connection, connections.contains(id) else { continue }
+            socketBytes[Int(id.slot)] = queues.input + queues.output
+        }
+        var (holders, leavingBytes) = ([MemoryRemedies.Holder](), 0)
+        for slot in 0..<UInt32(connections.slots.count) {
+            let watchBytes = watches.memory[slot]
+            if connections[slot].exists, connections[slot].phase != .closing {
+                let ownBytes =
+                    connections.fixedBytes(of: slot) + connections[slot].flow.buffers.usage.total
+                let bytes = watchBytes + ownBytes + socketBytes[Int(slot)]
+                holders.append(.init(slot: slot, watchBytes: watchBytes, bytes: bytes))
+            } else {
+                leavingBytes += watchBytes
             }
-            sweepAbandonedWatches(byteCount: 2 * budget.measuringStepBytes, &connections, &context)
         }
-        let remedies = MemoryRemedies(
-            use, spareBytes: spareBytes, limitBytes: budget.limitBytes ?? .max, holders: holders)
-        for (bytes, slot) in remedies.closedHolders {
+        let stepBytes = connections.buffers.budget.measuringStepBytes
+        sweepAbandonedWatches(byteCount: 2 * stepBytes, &connections, &context)
+        let remedies = MemoryRemedies(measured, holders: holders, leavingBytes: leavingBytes)
+        for (slot, end) in remedies.closed {
+            if case .watchMemory(let bytes) = end {
+                connections.evicted.insert(
+                    connections[slot].session, watchBytes: bytes,
+                    timeoutMilliseconds: connections[slot].timeoutMilliseconds, measured,
+                    at: context.now)
+            }
             context.statistics.backlogsDropped += 1
-            connections.close(slot, .watchMemory(bytes: bytes), &context)
+            connections.close(slot, end, &context)
         }
-        connections.pressure = remedies.pressure
+        connections.freeingBytes = remedies.freedBytes
         return remedies
     }
 }

@@ -2,6 +2,7 @@
 package struct MemoryUse: Hashable, Sendable {
     /// The measured memory of the process; nil if it also belongs to an application.
     var process: Int?
+    package var sockets = SocketUse()
     package var tree = 0
     package var caches = 0
     package var buffers = 0
@@ -11,17 +12,27 @@ package struct MemoryUse: Hashable, Sendable {
 
     package var oldTrees: Int { oldTreesByReader.values.reduce(0, +) }
 
-    /// What this member holds for its own clients and readers, apart from buffers.
-    var held: Int { caches + connections + watches + oldTrees }
+    /// All that counts against the limit.
+    package var total: Int { (process ?? 0) + sockets.totalBytes }
+
+    /// What this member holds for its own clients and readers, apart from buffers and caches.
+    var held: Int { connections + watches + oldTrees }
+    var releasable: Int { held + caches + buffers }
+
+    /// The measurement minus all estimates.
+    var residue: Int { (process ?? 0) - tree - releasable }
 
     /// The program itself, recent transactions, the queues to other members, and holes in the heap.
-    package var unexplained: Int { max(0, (process ?? 0) - tree - buffers - held) }
+    package var unexplained: Int { max(0, residue) }
 }
 
 extension ServerCore {
-    package func memoryUse(processBytes: Int?, oldTrees: [OldTree]) -> MemoryUse {
+    package func memoryUse(
+        processBytes: Int?, sockets: SocketUse = SocketUse(), oldTrees: [OldTree]
+    ) -> MemoryUse {
         MemoryUse(
-            process: processBytes, tree: tree.memoryBytes, caches: tree.cacheBytes,
+            process: processBytes, sockets: sockets, tree: tree.memoryBytes,
+            caches: tree.cacheBytes,
             buffers: bufferedBytes, connections: connections.fixedBytes,
             watches: database.watches.memory.byteCount,
             oldTreesByReader: OldTree.byteCounts(of: oldTrees, beside: tree))

@@ -13,13 +13,14 @@ extension ServerCore {
     /// - Parameter usedBytes: the measured memory of the process, if it counts against the limit.
     @discardableResult
     package mutating func limitMemory(
-        to bytes: Int, usedBytes: Int? = nil, oldTrees: [OldTree] = [],
-        into output: inout StepEffects
+        to bytes: Int, usedBytes: Int? = nil, sockets: SocketUse = SocketUse(),
+        oldTrees: [OldTree] = [],
+        at time: Now? = nil, into output: inout StepEffects
     ) -> MemoryRemedies {
-        enter(&output)
+        enter(&output, at: time)
         defer { leave(&output) }
         var budget = MemoryBudget(limitBytes: bytes, settings)
-        let use = memoryUse(processBytes: usedBytes, oldTrees: oldTrees)
+        let use = memoryUse(processBytes: usedBytes, sockets: sockets, oldTrees: oldTrees)
         if usedBytes != nil, isTreeLoaded {
             budget.measured = memoryBudget.measured
             budget.measured.record(use, limitBytes: bytes)
@@ -30,8 +31,9 @@ extension ServerCore {
         if budget.currentTreeBytes != former.currentTreeBytes {
             announce(treeLimit: budget.currentTreeBytes)
         }
-        connections.grantMemory(&context)
-        return database.relieve(use, &connections, &context)
+        connections.record(sockets, &context)
+        connections.evicted.removeLapsed(at: now)
+        return database.relieve(&connections, &context)
     }
 
     /// Rises and falls with the memory that requests can take without logging as much.

@@ -73,11 +73,12 @@ struct SessionLifecycle: ~Copyable, Sendable {
         _ context: inout StepContext
     ) -> Handshake {
         var end = refusal(of: request, as: mode, last: database.tree.lastProcessedZxid, &context)
-        if end == nil, !connections[slot].isVisitor,
-            connections.pressure >= (request.session == .none ? .short : .critical)
-        {
-            end = .outOfMemory
-            context.statistics.sessionsRefusedForMemory += 1
+        let isGlobal = database.tree.sessions[request.session] != nil
+        if end == nil, !connections[slot].isVisitor {
+            end = connections.memoryRefusal(
+                of: request.session, isAlive: isGlobal || tracker[request.session] != nil,
+                database.watches.memory)
+            if end != nil { context.statistics.sessionsRefusedForMemory += 1 }
         }
         if end == nil, request.session == .none {
             end = connections.tenants.refusal(
@@ -95,7 +96,6 @@ struct SessionLifecycle: ~Copyable, Sendable {
         if request.session == .none {
             return create(as: mode, on: slot, reply: &reply, &connections, &context)
         }
-        let isGlobal = database.tree.sessions[request.session] != nil
         return reattach(
             request, isGlobal: isGlobal, as: mode, on: slot, reply: &reply, &connections, &context)
     }

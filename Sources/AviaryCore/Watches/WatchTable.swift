@@ -42,7 +42,7 @@ package struct WatchTable: Sendable {
         static let vacant = WatchedPath(path: [], hash: 0)
     }
 
-    private var paths: ContiguousArray<WatchedPath> = []
+    private var paths = ChunkedArray<WatchedPath>()
     private var freeList = FreeList()
     private var index = HashIndex()
     private let hasher: ByteHasher
@@ -63,12 +63,6 @@ package struct WatchTable: Sendable {
     }
 
     package var isEmpty: Bool { index.count == 0 }
-
-    /// The size of the larger table that a few more paths would allocate; 0 if there is room for them.
-    var imminentBytes: Int {
-        index.count > paths.capacity - paths.capacity / 16
-            ? 2 * paths.capacity * MemoryLayout<WatchedPath>.stride : 0
-    }
 
     // MARK: Setting and removing
 

@@ -56,7 +56,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// The core's latest instructions for this socket.
     private var (next, wantsInput) = (Outbox.Next.read, true)
     /// Whether NIO requested a read while the core wanted no input.
-    private var hasHeldRead = false
+    private var hasHeldRead = false { didSet { meter?.setPaused(hasHeldRead) } }
+    private var meter: SocketMeter?
     private var output = Output.sent
     /// Nil on a port with TLS.
     private var sender: DirectSender?
@@ -87,6 +88,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
 
     func handlerRemoved(context: ChannelHandlerContext) {
         (self.context, sender) = (nil, nil)
+        meter?.close()
     }
 
     func channelActive(context: ChannelHandlerContext) {
@@ -101,7 +103,9 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         id = driver.connect(self, from: remote, on: context.eventLoop)
         if isPlain { driver.count { $0.addPlain(from: remote) } }
         if isPlain { sender = DirectSender(context.channel) }
-        if id == nil { close() }
+        guard let id else { return close() }
+        meter = SocketMeter(context.channel, driver)
+        meter?.connection = id
     }
 
     /// Handles the result of the TLS handshake. Nothing is read until the handshake completes.
@@ -133,6 +137,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var bytes = unwrapInboundIn(data)
         defer { buffers.recycle(&bytes) }
+        meter?.didRead(bytes.readableBytes)
         if isClosing { return }
         if state == .new {
             opening.writeBuffer(&bytes)
@@ -315,6 +320,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private func write(_ bytes: ByteBuffer) {
         guard bytes.readableBytes > 0, let context, !isClosing else { return }
         progress.wrote(bytes)
+        meter?.willWrite(bytes.readableBytes)
         var rest = bytes
         if sender != nil, output == .flushed, SendProgress.bufferedBytes(of: context.channel) == 0 {
             output = .sent
@@ -389,6 +395,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         hasHeldRead = false
         let channel = context.channel
         progress.wrote(farewell)
+        meter?.willWrite(farewell.readableBytes)
         // This may complete synchronously, and close the connection.
         channel.writeAndFlush(farewell).whenComplete { _ in
             if lingers { return LingeringClose.begin(on: channel) }
@@ -487,6 +494,13 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private func detach(_ context: ChannelHandlerContext) {
         state = .listing
         guard let id = id.take() else { return }
+        if let meter = meter.take() {
+            do {
+                try context.pipeline.syncOperations.addHandler(meter, position: .first)
+            } catch {
+                meter.close()
+            }
+        }
         driver.disconnect(id, byClient: false, on: context.eventLoop)
     }
 }

@@ -125,6 +125,8 @@ extension ConnectionEnd {
         case .unreadReplies: "too many unread replies"
         case .unfinishedRequest: "unfinished request"
         case .watchMemory: "too many watches"
+        case .noRoomForWatches: "no room for watches"
+        case .memoryExhausted: "memory exhausted"
         case .outOfMemory: "out of memory"
         }
     }
@@ -168,6 +170,12 @@ extension ConnectionEnd {
         case .watchMemory(let bytes):
             "closed a client's connection: memory is short, and its watches take \(bytes) bytes; "
                 + "check it for a watch leak, or raise the memory limit"
+        case .noRoomForWatches(let session, let bytes):
+            "refused to resume session \(session): memory is short, and its watches need \(bytes) bytes; "
+                + "it will expire unless they fit on some member"
+        case .memoryExhausted(let bytes):
+            "closed a client's connection: memory is short, and with \(bytes) bytes it is among the largest; "
+                + "raise the memory limit, or spread the clients over more members"
         case .outOfMemory:
             "refused a client: memory is short; aviary doctor shows what holds it"
         case .unfinishedRequest(let bytes):

@@ -78,10 +78,10 @@ final class DiskThreads: Sendable {
     private static let snapshotNiceness: Int32 = 5
 
     /// Returns unused memory to the system, on the snapshot thread, where a delay is harmless.
-    func tidyMemory(isUrgent: Bool) {
+    func tidyMemory() {
         snapshotThread.submit { state in
             guard case .active = state else { return }
-            if isUrgent { Memory.trim() } else { self.memory.withLock { $0.tidy() } }
+            self.memory.withLock { $0.tidy() }
         }
     }
 

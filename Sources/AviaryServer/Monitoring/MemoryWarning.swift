@@ -1,3 +1,4 @@
+import AviaryCore
 import AviarySystem
 import Logging
 import NIOCore
@@ -18,14 +19,18 @@ struct MemoryWarning: Sendable {
         let warning = Mutex(MemoryWarning())
         loop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(Memory.intervalSeconds)) {
             _ in
-            guard let resident = Memory.processBytes?.resident else { return }
             let limit = driver.refreshMemoryLimit()
-            guard warning.withLock({ $0.isDue(percent: resident * 100 / max(1, limit)) }) else {
+            let used = driver.memoryUse.total
+            guard warning.withLock({ $0.isDue(percent: used * 100 / max(1, limit)) }) else {
                 return
             }
+            let resident = Memory.processBytes?.resident ?? 0
             logger.warning(
                 "memory use is approaching the limit; aviary doctor shows what holds it",
-                metadata: ["residentMiB": "\(resident >> 20)", "limitMiB": "\(limit >> 20)"])
+                metadata: [
+                    "usedMiB": "\(used >> 20)", "residentMiB": "\(resident >> 20)",
+                    "limitMiB": "\(limit >> 20)",
+                ])
         }
     }
 

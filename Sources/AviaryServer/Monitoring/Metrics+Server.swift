@@ -54,6 +54,8 @@ extension Metrics {
             gauge("disk_size_bytes", fullest.size)
         }
         let use = driver.memoryUse
+        gauge("memory_used_bytes", use.total)
+        gauge("memory_socket_bytes", use.sockets.totalBytes)
         gauge("memory_cache_bytes", use.caches)
         gauge("memory_connection_bytes", use.connections)
         gauge("memory_watch_bytes", use.watches)

@@ -1,7 +1,7 @@
 """Runs three members with TLS beside a watch leak, slow feed readers, overwrites and rolling restarts.
 
-A member is killed if its anonymous memory exceeds the limit. Exits with 1 if a member dies, a session is lost, a write
-is refused, or nobody gets the lock for half a session timeout.
+A member is killed if its anonymous memory exceeds the limit. Exits with 1 if a member dies, a write is refused,
+a session other than the leaking one is lost, or nobody gets the lock for half a session timeout.
 """
 
 import argparse
@@ -96,7 +96,13 @@ class Campaign:
             raise AssertionError("no lock in time")
 
     def leak(self, session):
-        session.complete(operations.exists("/state"))
+        try:
+            session.complete(operations.exists("/state"))
+        except rawclient.Refused:
+            # Its watches fit on no member.
+            self.counts["expiries of the leaking client"] += 1
+            session.credentials = None
+            return
         if session.client is not self.leaking_client:
             self.leaking_client = session.client
             session.run(bulk.leaked_watches(self.options.watches))

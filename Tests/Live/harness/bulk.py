@@ -3,6 +3,7 @@
 import pathlib
 import re
 import resource
+import subprocess
 
 from harness import operations, rawclient
 
@@ -62,6 +63,13 @@ def anonymous_bytes(server):
         return 0
     found = re.search(r"RssAnon:\s+(\d+) kB", status)
     return int(found[1]) << 10 if found else 0
+
+
+def socket_bytes(*ports):
+    """The queues of the sockets that were accepted on these ports, as `ss` reports them."""
+    accepted = " or ".join(f"sport = :{port}" for port in ports)
+    listing = subprocess.run(["ss", "-Htnm", accepted], capture_output=True, text=True, check=True).stdout
+    return sum(map(int, re.findall(r"[(,][rw](\d+)", listing)))
 
 
 def leaked_watches(count):

@@ -44,7 +44,7 @@ class MemoryLimit(unittest.TestCase):
         self.assertEqual([], doctor.findings(server.hosts, 'memory'))
         self.assertNotIn(WARNING, server.log_text())
 
-        limit = int(values['zk_memory_resident_bytes']) * 4 // 3
+        limit = int(values['zk_memory_used_bytes']) * 4 // 3
         self.set_limit(limit)
         page = admin.Admin(port).ask('/metrics')[2]
         self.assertEqual(limit, float(re.search(r'(?m)^aviary_memory_limit_bytes (\S+)$', page)[1]))

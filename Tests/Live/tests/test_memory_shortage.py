@@ -1,15 +1,17 @@
 """A member that is short of memory frees its own, and the ensemble goes on. All clients use TLS."""
 
+import contextlib
 import json
 import socket
 import subprocess
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import harness
-from harness import bulk, doctor, ensembles
+from harness import bulk, doctor, ensembles, rawclient
 from harness.marks import only_aviary
-from harness.operations import create, exists, get, multi_read, set_data
+from harness.operations import create, delete, exists, get, multi_read, set_data
 from harness.rawclient import EPHEMERAL, OK
 
 LIMIT = 128 << 20
@@ -59,15 +61,97 @@ class Shortage(harness.options.OverTLS, unittest.TestCase):
                 bulk.complete(leaker, bulk.leaked_watches(LIMIT // 200))
             self.assertLess(bulk.anonymous_bytes(follower), LIMIT)
             bulk.complete(bystander, [create(f"/node-{attempt}"), create(f"/lock-{attempt}", flags=EPHEMERAL)])
-            leaker = self.client(follower, session=leaker.session)
+            self.client(ensemble[2], session=leaker.session)
+            leaker = self.client(follower)
         bulk.complete(leaker, [create("/awaited")])
         self.assertEqual("/awaited", bystander.notification()[1])
         self.assertIn("memory is short, and its watches take", follower.log_text())
 
+    def resumed(self, server, session, watches):
+        """Comes back as Java's client does; None if the server closes the connection."""
+        with contextlib.suppress(OSError):
+            client = server.client(session=session)
+            self.addCleanup(client.abandon)
+            bulk.complete(client, bulk.leaked_watches(watches))
+            return client
+        return None
+
+    def test_a_standby_takes_over_from_a_client_whose_watches_fit_nowhere(self):
+        server = self.serve(limit=32 << 20)
+        standby, holder = self.client(server), server.client()
+        self.addCleanup(holder.abandon)
+        bulk.complete(holder, [create("/lock", flags=EPHEMERAL)])
+        with self.assertRaises(rawclient.Refused):
+            harness.wait_until(lambda: self.resumed(server, holder.session, 200_000), WAIT_SECONDS, "an expiry")
+        bulk.complete(standby, [create("/lock", flags=EPHEMERAL)])
+        self.assertIn("it will expire unless they fit", server.log_text())
+
+    def test_the_client_of_a_standalone_server_survives_a_brief_shortage(self):
+        server, watches = self.serve(limit=64 << 20), 210_000
+        standby, holder = self.client(server), self.client(server)
+        bulk.complete(holder, [create("/lock", flags=EPHEMERAL), *bulk.leaked_watches(watches)])
+        paths = []
+        while not bulk.monitored(server, "memory_dropped_connections_total"):
+            paths.append(f"/{len(paths)}")
+            bulk.complete(standby, [create(paths[-1], bytes(200_000))])
+        bulk.complete(standby, map(delete, paths))
+        harness.wait_until(lambda: self.resumed(server, holder.session, watches), WAIT_SECONDS, "a resume")
+        self.assertEqual(rawclient.NODE_EXISTS, standby.create("/lock").error)
+
+    def test_watches_may_take_more_than_three_quarters_of_the_limit(self):
+        server = self.serve(limit=64 << 20)
+        controller, requests = self.client(server), bulk.leaked_watches(1_000_000)
+        while bulk.anonymous_bytes(server) < 54 << 20:
+            bulk.complete(controller, [next(requests)])
+        self.client(server)
+        self.assertEqual(0, bulk.monitored(server, "memory_dropped_connections_total"))
+
+    def test_the_sockets_of_slow_readers_are_bounded_and_counted(self):
+        server = self.serve()
+        readers = [self.client(server) for _ in range(40)]
+        bulk.complete(readers[0], [create("/large", bytes(100_000))])
+        for reader in readers:
+            reader.socket.sendall(b"".join(reader.encode(*get("/large")) for _ in range(50)))
+
+        def is_counted():
+            queued = bulk.socket_bytes(server.tls_port)
+            self.assertLess(queued, LIMIT // 8)
+            return 1 << 20 < queued <= bulk.monitored(server, "memory_socket_bytes")
+
+        harness.wait_until(is_counted, WAIT_SECONDS, "counted sockets")
+        self.assertEqual({OK}, {reader.receive().error for reader in readers for _ in range(50)})
+        harness.wait_until(lambda: bulk.monitored(server, "memory_socket_bytes") < 1 << 20, WAIT_SECONDS, "a refund")
+
+    def test_the_sockets_of_uploaders_are_bounded(self):
+        server, peak = self.serve(), 0
+        writers = [self.client(server) for _ in range(30)]
+        with ThreadPoolExecutor(len(writers)) as pool:
+            uploads = [pool.submit(bulk.complete, each, [set_data("/", bytes(500_000))] * 12, 12) for each in writers]
+            while not all(upload.done() for upload in uploads):
+                peak = max(peak, bulk.socket_bytes(server.tls_port))
+                time.sleep(0.05)
+        for upload in uploads:
+            upload.result()
+        self.assertLess(peak, LIMIT // 8)
+
+    def test_the_sockets_of_the_admin_port_are_bounded_and_counted(self):
+        port = harness.free_port()
+        server = self.serve("admin.enableServer=true", f"admin.serverPort={port}")
+        for _ in range(30):
+            reader = self.enterContext(socket.create_connection(("127.0.0.1", port), WAIT_SECONDS))
+            reader.sendall(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n" * 100)
+
+        def is_counted():
+            queued = bulk.socket_bytes(port)
+            self.assertLess(queued, LIMIT // 8)
+            return 4 << 20 < queued <= bulk.monitored(server, "memory_socket_bytes")
+
+        harness.wait_until(is_counted, WAIT_SECONDS, "counted sockets")
+
     def test_the_metrics_top_and_the_doctor_name_the_largest_holder(self):
         server = self.serve()
         leaker = self.client(server)
-        bulk.complete(leaker, bulk.leaked_watches(370_000))
+        bulk.complete(leaker, bulk.leaked_watches(420_000))
         share = bulk.monitored(server, "memory_watch_bytes") / bulk.anonymous_bytes(server)
         self.assertAlmostEqual(1, share, delta=0.3)
         phrase = rf"{leaker.session[0]:#x} .*holds \d+ MiB, mostly in watches"
@@ -80,10 +164,22 @@ class Shortage(harness.options.OverTLS, unittest.TestCase):
         server = self.serve(limit=32 << 20)
         first = self.client(server)
         with self.assertRaises(OSError):
-            for _ in range(1000):
+            for _ in range(2000):
                 self.client(server)
+        self.assertGreater(bulk.anonymous_bytes(server), 24 << 20)
         self.assertEqual(OK, self.client(server, session=first.session).create("/lock", flags=EPHEMERAL).error)
         self.assertEqual(1, bulk.monitored(server, "memory_refused_sessions_total"))
+
+    def test_connections_that_all_grow_do_not_pass_the_limit(self):
+        server, clients, served = self.serve(limit=32 << 20), [], 0
+        with self.assertRaises(OSError):
+            clients.extend(self.client(server) for _ in range(2000))
+        for client in clients:
+            with contextlib.suppress(OSError):
+                bulk.complete(client, [set_data("/", bytes(40_000)), get("/")])
+                served += 1
+            self.assertLess(bulk.anonymous_bytes(server), 32 << 20)
+        self.assertGreater(served, len(clients) // 3)
 
     def test_stalled_listings_lose_their_old_trees(self):
         server = self.serve("feed.all.identity=world:anyone", "feed.all.path=/", limit=2 * LIMIT)

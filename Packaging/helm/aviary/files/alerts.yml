@@ -177,7 +177,7 @@ groups:
             The disk hangs or fails. Repair it, or replace the member, before any other work.
 
       - alert: AviaryMemoryFilling
-        expr: process_resident_memory_bytes / aviary_memory_limit_bytes >= 0.6
+        expr: (aviary_memory_used_bytes or process_resident_memory_bytes) / aviary_memory_limit_bytes >= 0.6
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -1,0 +1,31 @@
+/// What the kernel holds for the sockets of the client and admin ports, in bytes.
+package struct SocketUse: Hashable, Sendable {
+    /// The queues of one socket.
+    package struct Queues: Hashable, Sendable {
+        /// Nil if the core does not serve the socket.
+        package var connection: ConnectionID?
+        package var input = 0
+        package var output = 0
+        /// How long the peer has acknowledged none of the output.
+        package var stalledMilliseconds: Int64 = 0
+
+        package init(of connection: ConnectionID?) { self.connection = connection }
+    }
+
+    /// A socket with its file, inode, dentry and epoll entry.
+    private static let bytesPerSocket = 4 << 10
+
+    let queues: [Queues]
+    package let totalBytes: Int
+    let queuedBytes: Int
+    /// The output of the core's connections, which counts against the budget for buffers.
+    let replyBytes: Int
+
+    /// - Parameter queues: those that are not empty.
+    package init(socketCount: Int = 0, queues: [Queues] = []) {
+        self.queues = queues
+        queuedBytes = queues.reduce(0) { $0 + $1.input + $1.output }
+        replyBytes = queues.reduce(0) { $0 + ($1.connection == nil ? 0 : $1.output) }
+        totalBytes = queuedBytes + socketCount * Self.bytesPerSocket
+    }
+}

@@ -1,0 +1,108 @@
+import AviaryCore
+import AviarySystem
+package import NIOCore
+
+/// Reports one socket's traffic to the `SocketLedger`, and applies its limits. Use it on the event loop.
+///
+/// A session's handler calls it directly, which saves each request a step in the pipeline. Other
+/// connections put it first in theirs.
+final class SocketMeter: ChannelDuplexHandler {
+    typealias InboundIn = ByteBuffer
+    typealias OutboundIn = IOData
+
+    var connection: ConnectionID?
+    private let driver: ServerDriver
+    private let socket: KernelSocket
+    /// Nil once it is closed.
+    private var channel: (any Channel)?
+    private var moved = (read: 0, written: 0)
+    /// Whether the server may have stopped reading the socket.
+    private var isPaused = false
+    private var isUploader = false
+    private var unsentLimit: Int?
+    private var isInputFrozen = false
+
+    init?(_ channel: any Channel, _ driver: ServerDriver) {
+        guard let socket = KernelSocket(channel) else { return nil }
+        (self.channel, self.socket, self.driver) = (channel, socket, driver)
+        driver.sockets.withLock { $0.openCount += 1 }
+    }
+
+    func close() {
+        guard channel.take() != nil else { return }
+        driver.sockets.withLock {
+            $0.remove(ObjectIdentifier(self))
+            $0.openCount -= 1
+            if isUploader { $0.uploaderCount -= 1 }
+        }
+    }
+
+    func didRead(_ byteCount: Int) {
+        moved.read += byteCount
+        if moved.read >= SocketLedger.batchBytes { report() }
+    }
+
+    func willWrite(_ byteCount: Int) {
+        moved.written += byteCount
+        if moved.written >= SocketLedger.batchBytes { report() }
+    }
+
+    func setPaused(_ isPaused: Bool) {
+        if exchange(&self.isPaused, with: isPaused) != isPaused { report() }
+    }
+
+    private func report() {
+        // A closed channel's descriptor may belong to another socket by now.
+        guard let channel, channel.isActive else { return }
+        let moved = exchange(&moved, with: (0, 0))
+        let inputBytes = moved.read >= SocketLedger.batchBytes ? socket.memory.inputLimit : 0
+        let (isDue, unsent, input) = driver.sockets.withLock {
+            if inputBytes > SocketLedger.initialInputBytes, !exchange(&isUploader, with: true) {
+                $0.uploaderCount += 1
+            }
+            let isDue = $0.note(
+                moved, on: socket, key: ObjectIdentifier(self), of: connection, isPaused: isPaused)
+            return (isDue, $0.unsentLimitBytes, $0.inputLimitBytes)
+        }
+        if exchange(&unsentLimit, with: unsent) != unsent { socket.limitUnsent(to: unsent) }
+        if inputBytes > 0, isInputFrozen != (inputBytes >= input) {
+            isInputFrozen.toggle()
+            socket.setInput(isFrozen: isInputFrozen)
+        }
+        // The pending write belongs in the measurement.
+        if isDue { channel.eventLoop.execute { [driver] in driver.measureMemory() } }
+    }
+
+    // MARK: In a pipeline
+
+    /// The pauses of later handlers are invisible here, so the socket is measured as long as it is open.
+    func handlerAdded(context: ChannelHandlerContext) {
+        (connection, isPaused) = (nil, true)
+        report()
+    }
+
+    func handlerRemoved(context: ChannelHandlerContext) { close() }
+
+    func channelActive(context: ChannelHandlerContext) {
+        report()
+        context.fireChannelActive()
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        didRead(unwrapInboundIn(data).readableBytes)
+        context.fireChannelRead(data)
+    }
+
+    func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
+        willWrite(unwrapOutboundIn(data).readableBytes)
+        context.write(data, promise: promise)
+    }
+}
+
+extension Monitor {
+    /// Bounds and counts what the kernel holds for an accepted channel. Call on its event loop.
+    package func meter(_ channel: any Channel) throws {
+        guard let meter = SocketMeter(channel, driver) else { return }
+        try channel.pipeline.syncOperations.addHandler(meter, position: .first)
+    }
+}
