@@ -6,7 +6,7 @@ import Synchronization
 /// Returns free pages to the system near the memory limit, on a thread that no snapshot keeps busy.
 final class HeapTrimmer: Sendable {
     /// A trim blocks allocation, so the next waits for this many times its CPU time.
-    private static let restFactor: Int64 = 20
+    private static let restFactor: Int64 = 4
 
     /// When the next trim may begin, in monotonic milliseconds.
     private let next = Mutex<Int64>(.min)

@@ -64,11 +64,11 @@ struct MemoryShortageTests {
         return clients
     }
 
-    private func output(_ bytes: Int, of client: TestClient, stalledFor time: Int64 = 0)
+    private func output(_ bytes: Int, of client: TestClient, isStalled: Bool = false)
         -> SocketUse.Queues
     {
         var queues = SocketUse.Queues(of: client.id)
-        (queues.output, queues.stalledMilliseconds) = (bytes, time)
+        (queues.output, queues.isStalled) = (bytes, isStalled)
         return queues
     }
 
@@ -225,21 +225,23 @@ struct MemoryShortageTests {
         #expect(clients.count(where: isClosed) == 3)
     }
 
-    @Test func `output in sockets delays large replies, and drops only a stalled client`() {
-        let (slow, stalled, waiting) = (harness.client(), harness.client(), harness.client())
+    @Test func `output in sockets delays large replies only while it drains`() {
+        let (slow, waiting) = (harness.client(), harness.client())
         _ = waiting.create("/large", String(repeating: "x", count: 50_000))
-        func measure(each bytes: Int, stalledFor time: Int64) {
-            self.measure(
-                300_000,
-                queues: [output(bytes, of: slow), output(bytes, of: stalled, stalledFor: time)])
-        }
-        measure(each: 140_000, stalledFor: 60_000)
+        measure(300_000, queues: [output(290_000, of: slow)])
         #expect(waiting.ask(.read(.getData, "/large"))?.error == 0)
-        measure(each: 160_000, stalledFor: 4999)
-        #expect(waiting.ask(.read(.getData, "/large")) == nil && !isClosed(stalled))
-        measure(each: 160_000, stalledFor: 5000)
-        #expect(isClosed(stalled) && !isClosed(slow))
-        #expect(waiting.replies().map(\.error) == [0])
+        measure(300_000, queues: [output(310_000, of: slow)])
+        #expect(waiting.ask(.read(.getData, "/large")) == nil)
+        measure(300_000, queues: [output(310_000, of: slow, isStalled: true)])
+        #expect(waiting.replies().map(\.error) == [0] && !isClosed(slow))
+    }
+
+    @Test func `idle sockets do not take the room that is left for buffers`() {
+        var measured = MeasuredMemory()
+        let use = MemoryUse(
+            process: 1_300_000, sockets: SocketUse(socketCount: 30), connections: 1_000_000)
+        measured.record(use, limitBytes: Self.limit)
+        #expect(measured.spareBytes() == 100_000 - 30 * 4096)
     }
 
     @Test func `caches are dropped only in a shortage`() {

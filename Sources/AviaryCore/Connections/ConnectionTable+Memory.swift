@@ -111,23 +111,6 @@ extension ConnectionTable {
         grantMemory(&context)
     }
 
-    /// Counts the output in the sockets. A client whose whole backlog is there can stall too, although
-    /// its socket is never reported as unwritable.
-    mutating func record(_ sockets: SocketUse, _ context: inout StepContext) {
-        buffers.socketBytes = sockets.replyBytes
-        let limit = context.settings.stallMilliseconds
-        let stalled = sockets.queues.filter { $0.stalledMilliseconds >= limit }
-        for queues in stalled.sorted(by: { $0.stalledMilliseconds > $1.stalledMilliseconds }) {
-            guard needsRoom else { break }
-            guard let id = queues.connection, contains(id), !self[id.slot].flow.isBlocked else {
-                continue
-            }
-            buffers.socketBytes -= queues.output
-            drop(id.slot, socketBytes: queues.output, &context)
-        }
-        grantMemory(&context)
-    }
-
     // MARK: Grants
 
     /// Passes free memory on to the waiting connections. Partial frames go first, and one of them
@@ -189,8 +172,6 @@ extension ConnectionTable {
 
     // MARK: Dropping
 
-    private var needsRoom: Bool { isShortOfMemory || !hugeReplyWaiters.isEmpty }
-
     /// While memory is short, drops the connections that have been stalled for longest. Asks the
     /// driver for fresh reports on the others.
     mutating func sweepBacklogs(_ context: inout StepContext) {
@@ -207,7 +188,9 @@ extension ConnectionTable {
             let isOverdue =
                 seenAt - since >= context.settings.stallMilliseconds
                 && time - seenAt <= 2 * BufferLedger.sweepMilliseconds
-            if isOverdue, needsRoom || self[slot].phase == .closing {
+            if isOverdue,
+                isShortOfMemory || !hugeReplyWaiters.isEmpty || self[slot].phase == .closing
+            {
                 drop(slot, &context)
             } else if self[slot].flow.isBlocked {
                 listAgain(slot, &context)
@@ -241,16 +224,15 @@ extension ConnectionTable {
         }
     }
 
-    private mutating func drop(_ slot: UInt32, socketBytes: Int = 0, _ context: inout StepContext) {
+    private mutating func drop(_ slot: UInt32, _ context: inout StepContext) {
         if self[slot].phase != .closing { context.statistics.backlogsDropped += 1 }
         let usage = self[slot].flow.buffers.usage
         discardBuffers(of: slot, &context)
         self[slot].flow.discardsBacklog = true
         close(
             slot,
-            usage.output + socketBytes > 0
-                ? .unreadReplies(bytes: usage.total + socketBytes)
-                : .unfinishedRequest(bytes: usage.input),
+            usage.output > 0
+                ? .unreadReplies(bytes: usage.total) : .unfinishedRequest(bytes: usage.input),
             &context)
         grantMemory(&context)
     }

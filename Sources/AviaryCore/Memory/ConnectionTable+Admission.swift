@@ -18,8 +18,9 @@ extension ConnectionTable {
             }
             evicted.noteReturn(of: session, measured)
         }
-        let margin =
-            session == .none ? min(growthBytes, thresholds.growthMargin) : -thresholds.tolerance
+        let socketBytes = use.sockets.totalBytes - use.sockets.queuedBytes
+        let growthMargin = min(growthBytes, max(0, thresholds.growthMargin - socketBytes))
+        let margin = session == .none ? growthMargin : -thresholds.tolerance
         // Memory that has gone since the measurement is likely to be what the remedies have freed.
         let changedBytes =
             addedBytes > 0 ? addedBytes - freeingBytes : min(addedBytes, -freeingBytes)

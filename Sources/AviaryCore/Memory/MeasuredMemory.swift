@@ -33,9 +33,10 @@ struct MeasuredMemory: Hashable, Sendable {
     ///   - margin: lowers the threshold of a shortage, or raises it if negative.
     ///   - reused: released memory that is certain to be reused, since its former owner returns.
     func spareBytes(margin: Int = 0, reusing reused: Int = 0) -> Int {
-        guard let process = use.process else { return .max / 2 }
+        guard use.process != nil else { return .max / 2 }
+        let lastingBytes = use.total - use.buffers - use.sockets.queuedBytes - releasedBytes
         let room = min(
-            thresholds.short - margin - (process - use.buffers - releasedBytes),
+            thresholds.short - margin - lastingBytes,
             thresholds.full - (use.total - min(reused, releasedBytes)))
         return max(room + use.caches, thresholds.clientShare - min(0, margin) - use.held)
     }

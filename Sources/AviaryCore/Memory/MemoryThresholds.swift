@@ -15,8 +15,8 @@ struct MemoryThresholds: Hashable, Sendable {
     var tolerance: Int { limit / 32 }
     /// What clients may hold however full the tree is. Their buffers get as much again.
     var clientShare: Int { limit / 16 }
-    /// The most that is withheld from new sessions because connections may grow. It leaves them more
-    /// than three quarters of the limit.
+    /// The most that is withheld from new sessions for the connections' sockets and their growth.
+    /// It leaves the process itself more than three quarters of the limit.
     var growthMargin: Int { limit / 32 * 3 }
     /// The holes and connections that the tree's limit disregards. With more, a tree whose nodes fit
     /// none of the holes could reach the limit.

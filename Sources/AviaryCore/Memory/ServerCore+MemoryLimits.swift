@@ -31,7 +31,8 @@ extension ServerCore {
         if budget.currentTreeBytes != former.currentTreeBytes {
             announce(treeLimit: budget.currentTreeBytes)
         }
-        connections.record(sockets, &context)
+        connections.buffers.socketBytes = sockets.replyBytes
+        connections.grantMemory(&context)
         connections.evicted.removeLapsed(at: now)
         return database.relieve(&connections, &context)
     }

@@ -6,8 +6,8 @@ package struct SocketUse: Hashable, Sendable {
         package var connection: ConnectionID?
         package var input = 0
         package var output = 0
-        /// How long the peer has acknowledged none of the output.
-        package var stalledMilliseconds: Int64 = 0
+        /// The peer has acknowledged none of the output for seconds.
+        package var isStalled = false
 
         package init(of connection: ConnectionID?) { self.connection = connection }
     }
@@ -18,14 +18,17 @@ package struct SocketUse: Hashable, Sendable {
     let queues: [Queues]
     package let totalBytes: Int
     let queuedBytes: Int
-    /// The output of the core's connections, which counts against the budget for buffers.
+    /// The output of the core's connections, which counts against the budget for buffers. Stalled output
+    /// does not, or other clients could wait for it forever.
     let replyBytes: Int
 
     /// - Parameter queues: those that are not empty.
     package init(socketCount: Int = 0, queues: [Queues] = []) {
         self.queues = queues
         queuedBytes = queues.reduce(0) { $0 + $1.input + $1.output }
-        replyBytes = queues.reduce(0) { $0 + ($1.connection == nil ? 0 : $1.output) }
+        replyBytes = queues.reduce(0) {
+            $0 + ($1.connection == nil || $1.isStalled ? 0 : $1.output)
+        }
         totalBytes = queuedBytes + socketCount * Self.bytesPerSocket
     }
 }

@@ -21,11 +21,17 @@ struct SocketLedger: Sendable {
     /// One TLS record.
     private static let minimumUnsentBytes = 16 << 10
     /// Linux's initial receive buffer.
-    static let initialInputBytes = 128 << 10
+    private static let initialInputBytes = 128 << 10
+    /// The size to which Linux grows a receive buffer, by default 6 MiB.
+    private static let maximumInputBytes =
+        (try? readTextFile("/proc/sys/net/ipv4/tcp_rmem"))?.split(whereSeparator: \.isWhitespace)
+        .last
+        .flatMap { Int($0) } ?? 6 << 20
+    private static let stallMilliseconds: Int64 = 5000
 
     var openCount = 0
-    /// The sockets whose receive buffers have grown.
-    var uploaderCount = 0
+    /// What the receive buffers have grown by, or may. Idle ones count too, since input arrives unasked.
+    private var inputGrowthBytes = 0
     private(set) var use = SocketUse()
     private var limitBytes = Int.max
     private var outputBytes = 0
@@ -39,10 +45,19 @@ struct SocketLedger: Sendable {
         return 1 << (Int.bitWidth - 1 - bytes.leadingZeroBitCount)
     }
 
-    /// The size from which a receive buffer may not grow. Input arrives unasked, so the buffers that
-    /// have grown, even idle ones, and the sockets that are busy now share 1/32 of the memory limit. This is
-    /// half a share, since the kernel grows a buffer in large steps.
-    var inputLimitBytes: Int { limitBytes / 32 / max(1, uploaderCount, entries.count) / 2 }
+    /// Whether a receive buffer may grow, within a sixteenth of the memory limit for all. One read can
+    /// grow it tenfold, so it is charged for the maximum until `settleInput`.
+    mutating func reserveInput(_ charge: inout Int) -> Bool {
+        let moreBytes = Self.maximumInputBytes - Self.initialInputBytes - charge
+        guard inputGrowthBytes + moreBytes <= limitBytes / 16 else { return false }
+        settleInput(&charge, bufferBytes: Self.maximumInputBytes)
+        return true
+    }
+
+    mutating func settleInput(_ charge: inout Int, bufferBytes: Int) {
+        inputGrowthBytes -= exchange(&charge, with: max(0, bufferBytes - Self.initialInputBytes))
+        inputGrowthBytes += charge
+    }
 
     /// Notes the bytes that a socket has moved.
     ///
@@ -91,7 +106,7 @@ struct SocketLedger: Sendable {
         let bytes = queues.output > 0 ? entry.socket.unacknowledgedBytes : 0
         // Up to a batch may have been written unreported, so a shorter queue says nothing about progress.
         if let backlog = entry.backlog, backlog.bytes > batchBytes, bytes >= backlog.bytes {
-            queues.stalledMilliseconds = time - backlog.since
+            queues.isStalled = time - backlog.since >= stallMilliseconds
         } else {
             entry.backlog = (bytes, time)
         }

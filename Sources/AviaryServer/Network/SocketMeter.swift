@@ -10,6 +10,9 @@ final class SocketMeter: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = IOData
 
+    /// How long a receive buffer may grow before other sockets get their turn.
+    private static let growthTime = TimeAmount.seconds(1)
+
     var connection: ConnectionID?
     private let driver: ServerDriver
     private let socket: KernelSocket
@@ -18,14 +21,15 @@ final class SocketMeter: ChannelDuplexHandler {
     private var moved = (read: 0, written: 0)
     /// Whether the server may have stopped reading the socket.
     private var isPaused = false
-    private var isUploader = false
     private var unsentLimit: Int?
-    private var isInputFrozen = false
+    private var isInputGrowing = false
+    private var inputCharge = 0
 
     init?(_ channel: any Channel, _ driver: ServerDriver) {
         guard let socket = KernelSocket(channel) else { return nil }
         (self.channel, self.socket, self.driver) = (channel, socket, driver)
         driver.sockets.withLock { $0.openCount += 1 }
+        socket.setInput(isFrozen: true)
     }
 
     func close() {
@@ -33,7 +37,7 @@ final class SocketMeter: ChannelDuplexHandler {
         driver.sockets.withLock {
             $0.remove(ObjectIdentifier(self))
             $0.openCount -= 1
-            if isUploader { $0.uploaderCount -= 1 }
+            $0.settleInput(&inputCharge, bufferBytes: 0)
         }
     }
 
@@ -55,22 +59,31 @@ final class SocketMeter: ChannelDuplexHandler {
         // A closed channel's descriptor may belong to another socket by now.
         guard let channel, channel.isActive else { return }
         let moved = exchange(&moved, with: (0, 0))
-        let inputBytes = moved.read >= SocketLedger.batchBytes ? socket.memory.inputLimit : 0
-        let (isDue, unsent, input) = driver.sockets.withLock {
-            if inputBytes > SocketLedger.initialInputBytes, !exchange(&isUploader, with: true) {
-                $0.uploaderCount += 1
-            }
+        let wantsGrowth = moved.read >= SocketLedger.batchBytes && !isInputGrowing
+        let (isDue, unsent, mayGrow) = driver.sockets.withLock {
             let isDue = $0.note(
                 moved, on: socket, key: ObjectIdentifier(self), of: connection, isPaused: isPaused)
-            return (isDue, $0.unsentLimitBytes, $0.inputLimitBytes)
+            let mayGrow = wantsGrowth ? $0.reserveInput(&inputCharge) : false
+            return (isDue, $0.unsentLimitBytes, mayGrow)
         }
         if exchange(&unsentLimit, with: unsent) != unsent { socket.limitUnsent(to: unsent) }
-        if inputBytes > 0, isInputFrozen != (inputBytes >= input) {
-            isInputFrozen.toggle()
-            socket.setInput(isFrozen: isInputFrozen)
-        }
+        if mayGrow { letInputGrow(on: channel.eventLoop) }
         // The pending write belongs in the measurement.
         if isDue { channel.eventLoop.execute { [driver] in driver.measureMemory() } }
+    }
+
+    private func letInputGrow(on loop: any EventLoop) {
+        isInputGrowing = true
+        socket.setInput(isFrozen: false)
+        loop.assumeIsolated().scheduleTask(in: Self.growthTime) { self.freezeInput() }
+    }
+
+    private func freezeInput() {
+        guard channel?.isActive == true else { return }
+        isInputGrowing = false
+        socket.setInput(isFrozen: true)
+        let bufferBytes = socket.memory.inputLimit
+        driver.sockets.withLock { $0.settleInput(&inputCharge, bufferBytes: bufferBytes) }
     }
 
     // MARK: In a pipeline
