@@ -153,7 +153,7 @@ class Run:
                 client.disconnect()
         self.serve_everyone()
         peak = max(gauge.peak() for gauge in gauges)
-        print(f"{self.limit >> 20} MiB, {self.nodes} nodes, {len(self.idle)} idle clients, {len(self.readers)} readers,",
+        print(f"{self.limit >> 20} MiB, {self.nodes} nodes, {len(self.idle)} idle, {len(self.readers)} readers,",
               f"watches {[each.watches for each in self.watchers]}: peak {peak:.0%},", dict(self.counts), flush=True)
         failures = [failure for gauge in gauges for failure in gauge.failures[:3]]
         failures += [f"member {gauge.member.identity} is dead" for gauge in self.serving if not gauge.member.is_running]
