@@ -20,8 +20,17 @@ struct MemoryShortageTests {
             oldTrees: oldTrees, at: harness.now, into: &harness.effects)
     }
 
+    /// Unlike `harness.client`, it knows its session.
+    private func resumableClient() -> TestClient {
+        guard let client = harness.connect() else { preconditionFailure("no connection") }
+        client.shake()
+        harness.persist()
+        #expect(client.connectResponse() != nil)
+        return client
+    }
+
     private func watcher(of count: Int, named name: String) -> TestClient {
-        let client = harness.client()
+        let client = resumableClient()
         for number in 0..<count { _ = client.exists("/\(name)-\(number)", watch: true) }
         return client
     }
@@ -59,7 +68,7 @@ struct MemoryShortageTests {
     }
 
     private func encryptedClients(_ count: Int) -> [TestClient] {
-        let clients = (0..<count).map { _ in harness.client() }
+        let clients = (0..<count).map { _ in resumableClient() }
         for client in clients { harness.core.secured(client.id, certificate: nil) }
         return clients
     }
