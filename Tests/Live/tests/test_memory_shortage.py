@@ -137,6 +137,7 @@ class Shortage(harness.options.OverTLS, unittest.TestCase):
     def test_the_sockets_of_the_admin_port_are_bounded_and_counted(self):
         port = harness.free_port()
         server = self.serve("admin.enableServer=true", f"admin.serverPort={port}")
+        harness.wait_until(lambda: "listens on" in server.log_text(), WAIT_SECONDS, "an open admin port")
         for _ in range(30):
             reader = self.enterContext(socket.create_connection(("127.0.0.1", port), WAIT_SECONDS))
             reader.sendall(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n" * 100)
