@@ -32,11 +32,12 @@ MORE_CONTROLLERS = f"{BASIC_CONTROLLERS},disruption,garbagecollector,root-ca-cer
 needs_kubernetes = unittest.skipUnless(PROGRAMS.exists(), "Helm and Kubernetes are not installed (needs micromamba)")
 
 
-def run(program: str, *words: object, home: pathlib.Path, text: str = "") -> subprocess.CompletedProcess[str]:
+def run(program: str, *words: object, home: pathlib.Path, text: str = "",
+        seconds: float = COMMAND_SECONDS) -> subprocess.CompletedProcess[str]:
     """Runs helm or kubectl, which see no cluster but the one in `home`."""
     environment = {"PATH": os.environ["PATH"], "HOME": str(home), "KUBECONFIG": str(home / "kubeconfig")}
     return subprocess.run([PROGRAMS / program, *map(str, words)], input=text, env=environment, capture_output=True,
-                          text=True, timeout=COMMAND_SECONDS, check=False)
+                          text=True, timeout=seconds, check=False)
 
 
 class ControlPlane:

@@ -1,1 +1,1 @@
-"""The package, the image and durability in a virtual machine, behind `Scripts/campaign host`."""
+"""The package, the image and the chart in a virtual machine, behind `Scripts/campaign host`."""

@@ -1,4 +1,4 @@
-"""Tests the package, the image and durability on a real kernel, in a Debian guest under QEMU.
+"""Tests the package, the image, the chart and durability on a real kernel, in a Debian guest under QEMU.
 
 It needs root, installs QEMU, and builds the guest once. Without KVM the processor is emulated, so the cases raise
 timeouts, and judge no speed. The guest's network ends in a private namespace.
@@ -18,10 +18,10 @@ import unittest
 
 import harness
 from campaigns import earlier_release
-from campaigns.host import containers, guest, image, limits, package, storage
+from campaigns.host import containers, guest, image, kubernetes, limits, package, storage
 from campaigns.host.case import GuestCase, fill_share
 
-MODULES = (package, storage, limits, containers)
+MODULES = (package, storage, limits, containers, kubernetes)
 
 
 def name_of(test):

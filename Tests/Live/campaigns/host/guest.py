@@ -68,7 +68,7 @@ class Guest:
                             self.folder / "root.qcow2"], check=True)
             self.boot()
 
-    def boot(self):
+    def boot(self, *kernel_options):
         processor = "-accel kvm -cpu host" if has_kvm() else "-accel tcg -cpu qemu64"
         options = f"""{processor} -m {MEMORY_MIB} -nodefaults -display none -no-reboot
             -serial file:console -monitor unix:monitor,server,nowait -device virtio-rng-pci
@@ -78,7 +78,7 @@ class Guest:
         self.process = subprocess.Popen(
             ["setpriv", "--pdeathsig=KILL", "qemu-system-x86_64", *options,
              *(word for disk in self.disks for word in ("-drive", disk.drive)), "-kernel", "vmlinux",
-             "-initrd", self.image / "initrd", "-append", " ".join(KERNEL_OPTIONS.split())],
+             "-initrd", self.image / "initrd", "-append", " ".join([*kernel_options, *KERNEL_OPTIONS.split()])],
             cwd=self.folder, stdin=subprocess.DEVNULL)
         wait(self.answers, "the guest boots")
 
@@ -88,10 +88,15 @@ class Guest:
             return self.succeeds("true")
         return False
 
-    def reboot(self):
+    def reboot(self, *kernel_options):
         self.run("systemd-run --quiet --on-active 1 --timer-property AccuracySec=1 systemctl reboot")
         self.process.wait(PATIENCE_SECONDS)
-        self.boot()
+        self.boot(*kernel_options)
+
+    def reboot_with_slow_clock(self, factor):
+        """Until the next boot, a second in the guest lasts `factor` seconds, so its processor seems faster."""
+        megahertz = float(self.run("grep -m 1 MHz /proc/cpuinfo").split()[-1])
+        self.reboot(f"tsc_early_khz={round(megahertz * 1000 * factor)}")
 
     def kill(self):
         if self.process:
