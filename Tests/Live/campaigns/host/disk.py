@@ -3,6 +3,7 @@
 import contextlib
 import errno
 import mmap
+import re
 import socket
 import struct
 import threading
@@ -16,6 +17,16 @@ SUPPORTS_FLUSH = 0b101
 GREETING = b"NBDMAGIC" + struct.pack(">QQI124x", 0x420281861253, SIZE_BYTES, SUPPORTS_FLUSH)
 REQUEST, REPLY, REPLY_MAGIC = struct.Struct(">6xHQQI"), struct.Struct(">IIQ"), 0x67446698
 SNAPSHOT_MAGIC = b"ZKSN"
+FINISHED_SNAPSHOT = re.compile(rb"snapshot\.(?<!tmp\.snapshot\.)[0-9a-f]+")
+
+
+def starts_snapshot(_, body):
+    return body.startswith(SNAPSHOT_MAGIC)
+
+
+def renames_snapshot(disk, body):
+    """Whether this is the first write with a snapshot's final name, which the journal records just before a purge."""
+    return not disk.snapshot_names.issuperset(FINISHED_SNAPSHOT.findall(body))
 
 
 class PowerSupply:
@@ -29,17 +40,19 @@ class PowerSupply:
         self.random, self.disks = Random(), []
         self.lock, self.failed, self.answering = threading.Lock(), threading.Event(), threading.Event()
         self.answering.set()
-        self.flushes_left, self.awaits_snapshot, self.watched = 0, False, None
+        self.flushes_left, self.trigger, self.watched = 0, None, None
 
-    def fail_at(self, disk, flush, after_snapshot_write=False):
+    def fail_at(self, disk, flush, trigger=None):
+        """The flushes count from the first write that `trigger` accepts, or else from now."""
         with self.lock:
-            self.watched, self.flushes_left, self.awaits_snapshot = disk, flush, after_snapshot_write
+            self.watched, self.flushes_left, self.trigger = disk, flush, trigger
 
     def observe(self, disk, kind, body):
         if disk is not self.watched:
             return
-        if self.awaits_snapshot:
-            self.awaits_snapshot = not body.startswith(SNAPSHOT_MAGIC)
+        if self.trigger:
+            if self.trigger(disk, body):
+                self.trigger = None
         elif kind == FLUSH:
             self.flushes_left -= 1
             if self.flushes_left == 0:
@@ -71,6 +84,7 @@ class Disk:
         self.data = mmap.mmap(-1, SIZE_BYTES)
         # By offset: the durable contents of the sectors that were written since the last flush.
         self.durable = {}
+        self.snapshot_names = set()
         self.drive = f"file=nbd:unix:{path},format=raw,if=virtio,werror=report"
         self.is_connected = False
         self.listener = socket.create_server(str(path), family=socket.AF_UNIX)
@@ -114,6 +128,7 @@ class Disk:
             for sector in range(offset, offset + len(body), SECTOR_BYTES):
                 self.durable.setdefault(sector, self.data[sector:sector + SECTOR_BYTES])
             self.data[offset:offset + len(body)] = body
+            self.snapshot_names.update(FINISHED_SNAPSHOT.findall(body))
         elif kind == FLUSH and not self.power.failed.is_set():
             self.durable = {}
         return 0

@@ -7,14 +7,15 @@ import socket
 
 from campaigns import crash
 from campaigns.host.case import SLOW_MEMBERS, Endpoint, GuestCase, note
+from campaigns.host.disk import renames_snapshot, starts_snapshot
 from campaigns.host.guest import PATIENCE_SECONDS, wait
 
 WRITERS = 3
 RETAINED_SNAPSHOTS = 3
 # A snapshot and a purge after every few batches.
 SETTINGS = ("snapCount=100", "preAllocSize=256", f"autopurge.snapRetainCount={RETAINED_SNAPSHOTS}")
-# The range of flushes at which the power fails, and whether they count from a snapshot's first write.
-AIMS = {"writes": (3, 40, False), "a snapshot": (1, 2, True), "a purge": (3, 8, True)}
+# The range of flushes at which the power fails, and the write from which they count.
+AIMS = {"writes": (3, 40, None), "a snapshot": (1, 2, starts_snapshot), "a purge": (1, 3, renames_snapshot)}
 # Aviary ignores forceSync=no, so the kernel is told to skip these calls and report success.
 WITHOUT_SYNC = "--property 'SystemCallFilter=~fsync:0 fdatasync:0'"
 
@@ -146,10 +147,9 @@ class Disks(DiskCase):
         self.counts["needed `data repair`"] = 0
         for number in range(1, self.options.cuts + 1):
             aim = list(AIMS)[number % len(AIMS)]
-            first, last, after_snapshot_write = AIMS[aim]
+            first, last, trigger = AIMS[aim]
             self.write()
-            self.power.fail_at(self.random.choice(self.members).disk, self.random.randint(first, last),
-                               after_snapshot_write)
+            self.power.fail_at(self.random.choice(self.members).disk, self.random.randint(first, last), trigger)
             self.assertTrue(self.power.failed.wait(PATIENCE_SECONDS), f"the disk never saw {aim}")
             # A boot takes as long as ten cuts, so only an ensemble's last cut takes the kernel with it.
             self.power_off(kills_guest=count > 1 and number == self.options.cuts)
