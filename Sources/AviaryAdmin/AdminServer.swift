@@ -124,7 +124,7 @@ package struct AdminServer: AdminService {
             return sockets.channels
         } catch {
             let isAskedFor =
-                admin.port != nil || routes.commandPath == nil || !isLoopback(host)
+                admin.isPortRequired || routes.commandPath == nil
             let reason = "the admin server cannot bind \(endpoint): \(plainText(of: error))"
             guard isAskedFor else {
                 notes.append(

@@ -47,9 +47,9 @@ struct HealthProbes: Sendable {
         let isDraining = monitor.read { $0.isDraining }
         if isDraining {
             members.append(("reason", .string("the server is stopping")))
-        } else if !monitor.isLogWritable {
+        } else if let cause = monitor.diskFaults.log {
             members.append(
-                ("reason", .string("the log cannot be written: the disk is full or hung")))
+                ("reason", .string("the log cannot be written: \(cause)")))
         } else if !servesClients {
             members.append(("reason", .string(reason)))
         } else {

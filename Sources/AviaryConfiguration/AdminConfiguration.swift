@@ -72,3 +72,8 @@ package struct AdminConfiguration: Sendable, Hashable {
         metricsNeedsClientCertificate ? .need : metricsWantsClientCertificate ? .want : .none
     }
 }
+
+extension AdminConfiguration {
+    /// Whether a server stops if it cannot bind the admin port. It does without one that nobody asked for.
+    package var isPortRequired: Bool { port != nil || isOpenToOtherHosts }
+}

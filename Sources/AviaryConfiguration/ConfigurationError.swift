@@ -6,11 +6,14 @@ package struct ConfigurationError: Error, Hashable, CustomStringConvertible {
     /// The one-based line number; nil if the error concerns the whole file.
     package var line: Int?
     package var reason: String
+    /// This user lacks a permission, which another may have.
+    package var isDenied: Bool
 
-    package init(file: String, line: Int?, reason: String) {
+    package init(file: String, line: Int?, reason: String, isDenied: Bool = false) {
         self.file = file
         self.line = line
         self.reason = reason
+        self.isDenied = isDenied
     }
 
     /// - Parameter reason: the text that follows the entry's key and value in the error message.
@@ -42,6 +45,7 @@ package struct ConfigurationWarning: Sendable, Hashable, CustomStringConvertible
     /// Logged as a warning, but `config check` passes: the key may have been set ahead of a planned
     /// change.
     package var isAdvisory = false
+    package var isUnknownKey = false
 
     package var description: String {
         (line.map { "\(file):\($0)" } ?? file) + ": \(key) \(message)"

@@ -105,12 +105,9 @@ package struct SecurityConfiguration: Sendable, Hashable {
     /// Whether SASL is required but has no users, so that no client could authenticate.
     var shutsEveryoneOut: Bool { requiredSchemes == ["sasl"] && !hasSASL }
 
-    /// Whether the configuration implies that SASL should be available.
-    ///
-    /// - Parameter membersUseIt: the provider may then be listed only for them.
-    package func asksForSASL(membersUseIt: Bool) -> Bool {
-        providers.contains(.sasl) && !membersUseIt || requiredSchemes.contains("sasl")
-            || jaasSection != "Server"
+    /// Whether the JAAS file must have the server's section: SASL is required, or the section was named.
+    package var needsJAASSection: Bool {
+        requiredSchemes.contains("sasl") || jaasSection != "Server"
     }
 
     var hasSASL: Bool { jaasFile != nil || saslUsersFile != nil }

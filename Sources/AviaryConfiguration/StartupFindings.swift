@@ -5,4 +5,10 @@ package struct StartupFindings {
     package var warnings: [ConfigurationWarning] = []
 
     package init() {}
+
+    package mutating func advise(
+        on key: String, of configuration: ServerConfiguration, _ message: String
+    ) {
+        warnings.append(.init(adviceOn: key, in: configuration.file ?? "default settings", message))
+    }
 }

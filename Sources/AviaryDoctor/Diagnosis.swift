@@ -43,7 +43,16 @@ package struct Diagnosis: Sendable {
     }
 
     /// Members that the checks left out, entirely or in part.
-    package var unexamined: [Finding] { unlisted + unreached + partlyExamined }
+    package var unexamined: [Finding] { unlisted + unreached + notServing + partlyExamined }
+
+    private var notServing: [Finding] {
+        facts.members.filter { $0.now.mode == nil && !facts.isOutsider($0) }.map { member in
+            let extent = member.now.values == nil ? "not" : "only partly"
+            return Self.unknown(
+                "\(member.name) was \(extent) examined: it \(member.reach.problem ?? "is not serving").",
+                "Run this again once it serves.")
+        }
+    }
 
     private var unlisted: [Finding] {
         if facts.configuration == nil, facts.members.count == 1, facts.members[0].now.isLeaderless {

@@ -12,7 +12,9 @@ extension DoctorCheck {
         let reports = facts.members.compactMap { member in
             member.now.value("backup_lag_seconds").map { (lag: $0, sample: member.now) }
         }
-        guard let (lag, sample) = reports.min(by: { $0.lag < $1.lag }) else { return .nothing }
+        guard let (lag, sample) = reports.min(by: { $0.lag < $1.lag }) else {
+            return withoutBackup(facts)
+        }
         func value(_ name: String) -> Double { sample.value("backup_\(name)") ?? 0 }
         func text(_ seconds: Double) -> String {
             Timestamp(milliseconds: Int64(exactly: seconds * 1000) ?? 0).text
@@ -50,7 +52,12 @@ extension DoctorCheck {
                     "Enlarge its disk, or lower --keep."
                 ))
         }
-        if gap > 0, value("end_timestamp_seconds") + lag - gap < recentGapSeconds {
+        let isRecent = { (time: Double) in
+            time > 0 && value("end_timestamp_seconds") + lag - time < recentGapSeconds
+        }
+        if case let divergence = value("divergence_timestamp_seconds"), isRecent(divergence) {
+            found.append(diverged(at: text(divergence)))
+        } else if isRecent(gap) {
             found.append(
                 (
                     .note, "The continuous backup had to begin a new history at \(text(gap)).",
@@ -58,5 +65,28 @@ extension DoctorCheck {
                 ))
         }
         return .all(found)
+    }
+
+    private static func diverged(at time: String) -> (
+        Finding.Urgency, problem: String, advice: String
+    ) {
+        (
+            .serious,
+            "At \(time) the ensemble lacked writes that the continuous backup has: it has lost its data, or was restored.",
+            "Unless that was intended, stop the clients. See \"The backup has diverged\" in operate.md."
+        )
+    }
+
+    /// Members forget a backup when they restart, so this cannot tell a dead backup from none.
+    private static func withoutBackup(_ facts: EnsembleFacts) -> Result {
+        guard facts.serving.contains(where: { $0.now.version?.isAviary == true }) else {
+            return .nothing
+        }
+        return .all([
+            (
+                .info, "No continuous backup has reported to these servers since they started.",
+                "If there should be one, see the log of aviary backup --follow."
+            )
+        ])
     }
 }

@@ -9,10 +9,20 @@ extension DoctorCheck {
     ]
 
     private static let stalledWrites = DoctorCheck("stalled-writes") { facts in
-        let advice = "Free disk space, or repair the disk; the server's log has the error."
-        let stalled = facts.members.filter { !$0.now.isLogWritable }
-        if stalled.isEmpty, !facts.hasQuorum { return .lacking("srvr") }
-        if stalled.isEmpty, facts.doSessionsTimeOut {
+        let found = facts.members.compactMap {
+            member -> (Finding.Urgency, problem: String, advice: String)? in
+            guard let problem = member.now.diskProblem else { return nil }
+            let risk =
+                member.now.isLogWritable
+                ? " It will fail at the next snapshot, new log or election." : ""
+            return (
+                .serious, "\(member.name) \(problem).\(risk)",
+                "Free disk space, correct the permissions, or repair the disk; the server's log has the path. "
+                    + "Restart no member until then."
+            )
+        }
+        if !found.isEmpty { return .all(found) }
+        if facts.doSessionsTimeOut, facts.hasQuorum {
             return .all([
                 (
                     .serious,
@@ -21,39 +31,22 @@ extension DoctorCheck {
                 )
             ])
         }
-        return .all(
-            facts.members.compactMap { member in
-                if !member.now.isLogWritable {
-                    return (
-                        .serious, "\(member.name) cannot write its log: the disk is full or hung.",
-                        advice
-                    )
-                }
-                guard member.now.value("data_dir_writable") == 0 else { return nil }
-                return (
-                    .serious,
-                    "\(member.name) cannot write to its dataDir: it takes no snapshots, and will drop "
-                        + "out at the next election.", advice
-                )
-            })
+        let hasAviary = facts.serving.contains { $0.now.version?.isAviary == true }
+        return !facts.hasQuorum || hasAviary && !facts.hasAnswer(to: "mntr")
+            ? .lacking("mntr") : .nothing
     }
 
     private static let leastFreeShare = 0.1
 
     /// Skips Apache's servers, which do not report free space.
-    private static let diskSpace = DoctorCheck("disk-space") { facts in
-        if !facts.hasAnswer(to: "mntr") { return .lacking("mntr") }
-        return .all(
-            facts.serving.compactMap { member in
-                guard let (free, size) = member.now.disk,
-                    Double(free) < leastFreeShare * Double(size)
-                else { return nil }
-                return (
-                    free == 0 ? .serious : .soon,
-                    "The disk of \(member.name) has \(free >> 20) of \(size >> 20) MiB free.",
-                    "Free space, or use a larger disk that nothing else writes to. Old logs pile up if autopurge.purgeInterval is 0."
-                )
-            })
+    private static let diskSpace = ofValues("disk-space") { member, _ in
+        guard let (free, size) = member.now.disk, Double(free) < leastFreeShare * Double(size)
+        else { return nil }
+        return (
+            free == 0 ? .serious : .soon,
+            "The disk of \(member.name) has \(free >> 20) of \(size >> 20) MiB free.",
+            "Free space, or use a larger disk that nothing else writes to. Old logs pile up if autopurge.purgeInterval is 0."
+        )
     }
 
     private static let slowMean = 20.0
@@ -95,13 +88,13 @@ extension DoctorCheck {
     /// mean.
     private static let fewestSyncs = 20.0
 
-    /// The mean between the two samples if there were enough events, otherwise since startup.
+    /// The mean between the two samples, otherwise since startup. A few recent events are enough if they
+    /// are fast, or far too slow: such a disk cannot complete many.
     private static func recentMean(_ key: String, of member: MemberFacts) -> Double? {
-        if let count = member.now.count(key), let before = member.before.count(key),
-            count - before >= fewestSyncs,
-            let sum = member.now.sum(key), let sumBefore = member.before.sum(key)
+        if let (count, sum) = member.events(key), count > 1,
+            count >= fewestSyncs || sum <= slowMean * count || sum > slowMean * fewestSyncs
         {
-            return (sum - sumBefore) / (count - before)
+            return sum / count
         }
         return member.now.count(key) ?? 0 >= fewestSyncs ? member.now.mean(key) : nil
     }

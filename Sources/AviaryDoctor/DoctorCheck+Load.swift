@@ -163,11 +163,21 @@ extension DoctorCheck {
         ])
     }
 
+    /// The same limits as in the alerts.
+    private static let (maximumOutstanding, maximumLatency) = (10.0, 100.0)
+
+    /// Whether reads or writes were slow between the samples. Apache 3.5 has only the mean since its start.
+    private static func isSlow(_ member: MemberFacts) -> Bool {
+        let recent = ["readlatency", "updatelatency"].compactMap(member.events)
+        if recent.isEmpty { return member.now.value("avg_latency") ?? 0 > maximumLatency }
+        return recent.contains { $0.sum > maximumLatency * $0.count }
+    }
+
     private static let overload = ofValues("overload") { member, facts in
         let isBusy = { (look: MemberSample) in
-            look.value("outstanding_requests") ?? 0 > 10 && look.value("avg_latency") ?? 0 > 100
+            look.value("outstanding_requests") ?? 0 > maximumOutstanding
         }
-        guard isBusy(member.now), isBusy(member.before) else { return nil }
+        guard isBusy(member.now), isBusy(member.before), isSlow(member) else { return nil }
         let waiting = member.now.value("outstanding_requests") ?? 0
         return (
             .serious, "\(member.name) cannot keep up: \(waiting.whole) requests wait.",

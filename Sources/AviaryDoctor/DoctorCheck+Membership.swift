@@ -61,7 +61,9 @@ extension DoctorCheck {
             (
                 .serious,
                 "\(list) \(verb), but \(names.count == 1 ? "has" : "have") no quorum.",
-                explanations(of: members) ?? adviceWithoutExplanation
+                members.contains { $0.now.value("tls_certificate_days_left") ?? 0 < 0 }
+                    ? "Renew the expired certificates first: members refuse them, and reconnect once they are replaced."
+                    : explanations(of: members) ?? adviceWithoutExplanation
             )
         ])
     }
@@ -219,7 +221,9 @@ extension DoctorCheck {
                 .map { (member, $0) }
         }
         if known.isEmpty { return .lacking("conf") }
-        if facts.configuration == nil { return .nothing }
+        if facts.configuration == nil, known.allSatisfy({ $0.0.now.memberList == nil }) {
+            return .nothing
+        }
         let advice = "Correct the file myid in its dataDir, and restart it."
         var found: [(Finding.Urgency, problem: String, advice: String)] = []
         var named: Set<Int> = []
@@ -335,7 +339,7 @@ extension DoctorCheck {
         let newest = { (looks: [MemberSample]) in looks.compactMap { $0.zxid?.epoch }.max() }
         if let new = newest(facts.members.map(\.now)),
             let old = newest(facts.members.map(\.before)),
-            new > old
+            new > old, facts.serving.contains(where: { $0.growth("leader_losses") ?? 1 > 0 })
         {
             return .all([
                 (.soon, "The ensemble elected a leader during this examination.", advice)

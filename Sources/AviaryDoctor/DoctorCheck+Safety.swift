@@ -5,8 +5,16 @@ import Zab
 extension DoctorCheck {
     static let safety = [
         openRoot, openToAll, openAdminPort, unresolvedFlags, lockedOut, versions, certificates,
-        revocations,
+        revocations, audit,
     ]
+
+    private static let audit = ofValues("audit") { member, _ in
+        guard member.growth("audit_lines_dropped") ?? 0 > 0 else { return nil }
+        return (
+            .soon, "\(member.name) is dropping audit lines.",
+            "Check the directory and the disk of audit.file."
+        )
+    }
 
     private static let logInRemedy =
         "log in as a user who may read the ACL of /, \(Diagnosis.waysToLogIn)"
@@ -171,6 +179,21 @@ extension DoctorCheck {
                     "Put a new one in its place. Aviary needs no restart; Apache's server needs one unless "
                         + "client.certReload=true."
                 )
-            })
+            } + facts.members.compactMap(expiringClient))
+    }
+
+    private static func expiringClient(of member: MemberFacts) -> (
+        Finding.Urgency, problem: String, advice: String
+    )? {
+        guard
+            let days = member.now.values?["tls_client_certificate_days_left"].flatMap({ Int($0) }),
+            days < fewestDays
+        else { return nil }
+        let state =
+            days < 0 ? "has expired, so it cannot reconnect with that" : "expires in \(days) days"
+        return (
+            days < 0 ? .serious : .soon, "The certificate of a client of \(member.name) \(state).",
+            "The server's log names it. Renew it, and restart that client."
+        )
     }
 }

@@ -153,6 +153,14 @@ package struct MemberFacts: Sendable {
         return now.serverID ?? listedAs == listedAs ? listedAs : nil
     }
 
+    /// How many events a summary has counted between the samples, and their sum.
+    func events(_ key: String) -> (count: Double, sum: Double)? {
+        guard let count = now.count(key), let earlier = before.count(key), count >= earlier,
+            let sum = now.sum(key), let earlierSum = before.sum(key)
+        else { return nil }
+        return (count - earlier, sum - earlierSum)
+    }
+
     /// By how much a value of `mntr` has grown between the samples.
     func growth(_ key: String) -> Double? {
         guard let new = now.value(key), let old = before.value(key) else { return nil }
@@ -185,6 +193,8 @@ package struct MemberSample: Sendable {
     package var isWithoutQuorum = false
     /// From Aviary's `wait`: what a member without a leader is waiting for, and the remedy.
     package var waiting: String?
+    /// From `wait` too: why `Log`, `dataDir` or `dataLogDir` cannot be written.
+    var diskFaults: [String: String] = [:]
     /// From Aviary's `load`.
     package var load: LoadReport?
     /// Four letter words that failed for a reason other than the whitelist.
@@ -212,6 +222,18 @@ package struct MemberSample: Sendable {
 
     /// False if the disk is full or hung. Apache's servers do not report that.
     package var isLogWritable: Bool { server["Log"] == nil && value("log_writable") != 0 }
+
+    /// What the server cannot write, and why, as a phrase to follow its name.
+    package var diskProblem: String? {
+        if !isLogWritable {
+            return "cannot write its log: \(diskFaults["Log"] ?? "the disk is full or hung")"
+        }
+        for (key, metric) in [("dataDir", "data_dir_writable"), ("dataLogDir", "log_dir_writable")]
+        where value(metric) == 0 || diskFaults[key] != nil {
+            return "cannot write to its \(key)" + (diskFaults[key].map { ": \($0)" } ?? "")
+        }
+        return nil
+    }
 
     /// The leader's synced followers, excluding non-voting ones (removed members that are still
     /// connected).

@@ -27,6 +27,8 @@ package struct EnsembleView: Sendable {
         package var server: String?
         /// The member's reason for waiting, if it was asked and gave one.
         package var waiting: String?
+        /// See `MemberSample.diskProblem`.
+        package var diskProblem: String?
         /// To the leader; only Aviary's members under an Aviary leader report it.
         package var roundTripMilliseconds: Int?
         /// How much longer `leaderPriority` is suspended or backs off; nil if it is not known to be set.
@@ -213,7 +215,7 @@ extension EnsembleView.Status {
         self.init(state, mode: sample.mode)
         zxid = sample.zxid
         server = facts.name
-        waiting = sample.waiting
+        (waiting, diskProblem) = (sample.waiting, sample.diskProblem)
         roundTripMilliseconds = sample.value("leader_round_trip_seconds").flatMap {
             Int(exactly: ($0 * 1000).rounded())
         }

@@ -101,7 +101,7 @@ extension DoctorCheck {
             )?
     ) -> DoctorCheck {
         DoctorCheck(name) { facts in
-            let known = facts.serving.filter { $0.now.values != nil }
+            let known = facts.members.filter { $0.now.values != nil }
             if known.isEmpty { return .lacking("mntr") }
             return .all(known.compactMap { find($0, facts) })
         }

@@ -34,7 +34,9 @@ extension MemberSample {
         case "conf":
             settings = Self.fields(lines, "=")
             memberList = Self.memberList(in: lines)
-        case "wait": waiting = Self.fields(lines, ": ")["Waiting"]
+        case "wait":
+            diskFaults = Self.fields(lines, ": ")
+            waiting = diskFaults.removeValue(forKey: "Waiting")
         case "cons": connections = lines.compactMap { ConnectionLine($0) }
         case "dump": ephemerals = Self.ephemerals(in: lines)
         case "dirs":

@@ -1,3 +1,4 @@
+import AviaryCore
 import AviarySystem
 import AviaryText
 import AviaryWire
@@ -33,6 +34,7 @@ package struct ConsoleLogHandler: LogHandler {
     /// Whether each line begins with its `journalPrefix`.
     package var writesToJournal = false
     private let isColored: Bool
+    private static let repeats = Mutex(RepeatLimit())
 
     /// Decides once, at creation, whether to use colour.
     package init(level: SharedLogLevel = SharedLogLevel(.info)) {
@@ -46,14 +48,33 @@ package struct ConsoleLogHandler: LogHandler {
     }
 
     package func log(event: LogEvent) {
+        let (text, isAudit) = ("\(event.message)", event.source == AuditLog.source)
+        guard isAudit || logLevel <= .debug || admits(.init(level: event.level, text: text))
+        else { return }
         let all = metadata.merging(metadataProvider?.get() ?? [:]) { _, new in new }
             .merging(event.metadata ?? [:]) { _, new in new }
+        write(event.level, text, all, keepsTabs: isAudit)
+    }
 
+    private func admits(_ message: RepeatLimit.Message) -> Bool {
+        let (suppressed, isAdmitted) = Self.repeats.withLock {
+            ($0.advance(toMilliseconds: Clock.now.monotonicMilliseconds), $0.admits(message))
+        }
+        for (earlier, count) in suppressed {
+            write(
+                earlier.level,
+                "\(count) similar messages suppressed in that minute: \(earlier.text)", [:])
+        }
+        return isAdmitted
+    }
+
+    private func write(
+        _ level: Logger.Level, _ text: String, _ metadata: Logger.Metadata, keepsTabs: Bool = false
+    ) {
         let line = Self.line(
-            event.level, "\(event.message)", all,
-            at: Timestamp(milliseconds: Clock.wallMilliseconds), isColored: isColored,
-            keepsTabs: event.source == AuditLog.source)
-        let prefix = writesToJournal ? Self.journalPrefix(of: event.level) : ""
+            level, text, metadata, at: Timestamp(milliseconds: Clock.wallMilliseconds),
+            isColored: isColored, keepsTabs: keepsTabs)
+        let prefix = writesToJournal ? Self.journalPrefix(of: level) : ""
         try? Descriptor.standardError.write(Array((prefix + line).utf8))
     }
 

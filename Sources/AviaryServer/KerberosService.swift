@@ -79,9 +79,13 @@ struct KerberosService {
             }
         }
         let keytab = login.keytab
-        throw login.error(
+        var failure = login.error(
             "has no key for \(principals.joined(separator: " or ")) in \(keytab): \(reason); "
                 + "list its keys with: klist -k \(keytab)")
+        do { try Files.checkAccess(to: keytab) } catch {
+            failure.isDenied = error == .permissionDenied
+        }
+        throw failure
     }
 
     /// The principals that `_HOST` may stand for: the hosts of this member's `server.N` line, then

@@ -39,7 +39,7 @@ package struct Server: Sendable {
         var inputs = try StartupInputs(configuration, logger)
         let auditLog = try AuditLog(configuration, logger)
         let data = try await recover(configuration, logger)
-        for note in data.notes { logger.warning("recovery", metadata: ["note": "\(note)"]) }
+        for note in data.notes { logger.log(note) }
         let replayed = data.replayed
         configuration.adopt(data.membership)
         if inputs.tls == nil, configuration.encryption.isUsedByClients {
@@ -138,6 +138,7 @@ package struct Server: Sendable {
         _ driver: ServerDriver, on loop: any EventLoop, _ logger: Logger
     ) {
         tls?.context.lookAfter(CertificateChecks(configuration, .clients), on: loop, logger)
+        tls?.context.warnOfExpiringClients(on: loop, logger)
         memberTLS?.context.lookAfter(
             CertificateChecks(configuration, .members, clients: tls?.context),
             trial: memberTLS?.isSpoken == true
@@ -229,7 +230,7 @@ package struct Server: Sendable {
             try await disk.stop(driver)
             try await driver.shutDownLoops()
         } catch {
-            logger.debug("stopping threads failed", metadata: ["error": "\(error)"])
+            logger.error("stopping threads failed", metadata: ["error": "\(error)"])
         }
     }
 }
@@ -256,7 +257,8 @@ extension ServerConfiguration {
 
     func launchError(_ error: StorageError) -> LaunchError {
         let hint = inspection(after: error).map { "; inspect it with: \($0)" }
-        return LaunchError(message: error.message + (hint ?? ""), exitCode: 1)
+        return LaunchError(
+            message: error.message + (hint ?? ""), exitCode: 1, isDenied: error.isDenied)
     }
 
     /// A command for inspecting the data after this error; nil unless the error is caused by
@@ -267,5 +269,13 @@ extension ServerConfiguration {
             return "aviary log --verify " + Words.forShell("\(logDirectory)/\(file)")
         }
         return "aviary data verify \(dataArguments)"
+    }
+}
+
+extension Logger {
+    fileprivate func log(_ note: StartupNote) {
+        log(
+            level: note.needsAction ? .warning : .notice, "recovery",
+            metadata: ["note": "\(note.text)"])
     }
 }

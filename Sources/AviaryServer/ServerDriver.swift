@@ -353,7 +353,7 @@ final class ServerDriver: Sendable {
 
     var diskStatistics: DiskStatistics { disk.statistics }
     var isLogWritable: Bool { disk.isLogWritable }
-    var isDataDirWritable: Bool { disk.isDataDirWritable }
+    var diskFaults: DiskFaults { disk.faults }
 
     var portStatistics: PortStatistics { ports.withLock { $0 } }
 

@@ -13,6 +13,7 @@ package struct StartupInputs {
     private(set) var memberTLS: MemberTLS?
     private(set) var memberSASL: MemberSASL?
     private var loginWarnings: [String] = []
+    private var httpContexts: [TLSContext] = []
     private var failures: [LaunchError] = []
 
     private static let silent = Logger(label: "aviary") { _ in SwiftLogNoOpLogHandler() }
@@ -35,6 +36,12 @@ package struct StartupInputs {
         let file = configuration.file ?? "default settings"
         findings.failures = inputs.failures + findings.failures
         findings.warnings += inputs.loginWarnings.map { .init(adviceOn: "SASL:", in: file, $0) }
+        let contexts =
+            [inputs.tls?.context, inputs.memberTLS?.context].compactMap(\.self)
+            + inputs.httpContexts
+        findings.warnings += Set(contexts.flatMap(\.notices)).sorted().map {
+            .init(adviceOn: "certificates:", in: file, $0)
+        }
         if let warning = configuration.loopbackWarning() {
             findings.warnings.append(.init(adviceOn: "server.N:", in: file, warning))
         }
@@ -57,7 +64,9 @@ package struct StartupInputs {
             configuration.adminKeys, configuration.admin.servesMetricsWithTLS ? .metrics : nil,
         ]
         for case let side? in httpSides {
-            do { _ = try TLSContext(configuration, side, as: [.server], Self.silent) } catch {
+            do {
+                httpContexts.append(try TLSContext(configuration, side, as: [.server], Self.silent))
+            } catch {
                 failures.append(error)
             }
         }
@@ -71,7 +80,7 @@ package struct StartupInputs {
                 kerberos: try ClientKerberos.logins(configuration)
             ) { loginWarnings.append($0) }
         } catch {
-            throw LaunchError(message: error.description, exitCode: 2)
+            throw LaunchError(error)
         }
     }
 }

@@ -50,8 +50,8 @@ package struct Timestamp: Hashable, Sendable {
         case named(String)
     }
 
-    /// Numbers below this are read as seconds since 1970 (up to the year 5138), and all others as
-    /// milliseconds (from 1973).
+    /// Numbers below this are read as seconds since 1970 (up to the year 5138), and larger ones as
+    /// milliseconds (from 1973), microseconds or nanoseconds.
     private static let leastMilliseconds: Int64 = 100_000_000_000
 
     /// Accepts the formats of `parse`. The default zone is UTC; other named zones are rejected.
@@ -67,15 +67,18 @@ package struct Timestamp: Hashable, Sendable {
     /// Reads seconds or milliseconds since 1970; an ISO 8601 date with an optional time, as in
     /// `2026-11-21`, `2026-11-21T04:46`, `2026-11-21T05:46:12.345+01:00`; a line of ZooKeeper's
     /// log, as in `2026-11-21 04:46:12,345`; and what `date -R`, `date` and zkCli.sh print, as in
-    /// `Sat, 21 Nov 2026 05:46:12 +0100` and `Sat Nov 21 04:46:12 UTC 2026`.
+    /// `Sat, 21 Nov 2026 05:46:12 +0100` and `Sat Nov 21 04:46:12 UTC 2026`, also with AM or PM;
+    /// systemd's `Sat 2026-11-21 04:46:12 UTC`; and `20261121T044612Z` or `20261121044612`.
     ///
     /// - Returns: the time as if it were UTC, and its zone.
     package static func parse(_ text: String) -> (Timestamp, Zone)? {
-        if let number = Int64(text) {
-            let isShort = number.magnitude < leastMilliseconds
-            return (Timestamp(milliseconds: isShort ? number * 1000 : number), .ahead(0))
+        let expanded = withSeparators(text)
+        if expanded == nil, var number = Int64(text.first == "@" ? text.dropFirst() : text[...]) {
+            if number.magnitude < leastMilliseconds { number *= 1000 }
+            while number >= leastMilliseconds * 1000 { number /= 1000 }
+            return (Timestamp(milliseconds: number), .ahead(0))
         }
-        var reader = DigitReader(rearranged(text) ?? text)
+        var reader = DigitReader(expanded ?? rearranged(text) ?? text)
         guard let year = reader.number(4), reader.take("-"), let month = reader.number(2),
             reader.take("-"), let day = reader.number(2), (1...12).contains(month),
             (1...31).contains(day)
@@ -99,11 +102,27 @@ package struct Timestamp: Hashable, Sendable {
         "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
     ]
 
-    /// Rewrites a date that has a month name in ISO 8601 order; nil if it has no month name.
+    /// Rewrites ISO 8601's basic format for a year from 2000 to 2099; nil for any other text. As a count since
+    /// 1970, such digits would mean the 1970s or the 2600s.
+    private static func withSeparators(_ text: String) -> String? {
+        var characters = Array(text)
+        if characters.count > 8, characters[8] == "T" { characters.remove(at: 8) }
+        let count = characters.prefix(while: \.isNumber).count
+        guard [8, 12, 14, 17].contains(count), text.hasPrefix("20") else { return nil }
+        for (index, separator) in zip([14, 12, 10, 8, 6, 4], ".::T--") where index < count {
+            characters.insert(separator, at: index)
+        }
+        return String(characters)
+    }
+
+    /// Rewrites a date that has a weekday or a month name in ISO 8601 order; nil if it has neither.
     private static func rearranged(_ text: String) -> String? {
         var words = text.split { $0 == " " || $0 == "," }[...]
 
-        if let first = words.first, weekdays.contains(String(first)) { words.removeFirst() }
+        if let first = words.first, weekdays.contains(String(first)) {
+            words.removeFirst()
+            if words.first?.contains("-") == true { return words.joined(separator: " ") }
+        }
         guard words.count >= 4,
             let place = words.firstIndex(where: { months.contains(String($0)) }),
             let month = months.firstIndex(of: String(words[place]))
@@ -174,7 +193,7 @@ private struct DigitReader {
 
     /// Milliseconds since midnight.
     mutating func timeOfDay() -> Int64? {
-        guard let hour = number(2), take(":"), let minute = number(2), hour < 24, minute < 60
+        guard var hour = number(2), take(":"), let minute = number(2), hour < 24, minute < 60
         else { return nil }
         var seconds: Int64 = 0
         var milliseconds: Int64 = 0
@@ -189,6 +208,13 @@ private struct DigitReader {
                 milliseconds = value
                 rest.removeFirst(digits.count)
             }
+        }
+        if let half = [" AM", " PM"].firstIndex(of: rest.prefix(3).uppercased()),
+            rest.dropFirst(3).first?.isLetter != true
+        {
+            guard (1...12).contains(hour) else { return nil }
+            hour = hour % 12 + 12 * Int64(half)
+            rest.removeFirst(3)
         }
         return ((hour * 60 + minute) * 60 + seconds) * 1000 + milliseconds
     }

@@ -73,3 +73,5 @@ const char *aviary_build_date(void) { return __DATE__; }
 extern const char aviary_commit[] __attribute__((weak));
 
 const char *aviary_build_commit(void) { return aviary_commit ? aviary_commit : ""; }
+
+int aviary_open_unnamed(const char *directory) { return open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600); }

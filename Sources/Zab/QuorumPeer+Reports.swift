@@ -26,6 +26,8 @@ extension QuorumPeer {
         /// This server has accepted a later epoch than the leader's.
         case epochPassed(Int64)
         case leaderLost
+        /// The leader closed the link after it had announced a handover.
+        case leaderHandedOver
         case leaderSilent
         /// The leader answers but makes no progress, and another voter is ready for an election.
         case leaderStalled
@@ -39,9 +41,9 @@ extension QuorumPeer {
         case reconfigured(leader: ServerID)
 
         /// Whether an operator's command or setting is the cause.
-        var isPlanned: Bool {
+        package var isPlanned: Bool {
             switch self {
-            case .handOverRequested, .resigned, .replaced, .reconfigured: true
+            case .handOverRequested, .leaderHandedOver, .resigned, .replaced, .reconfigured: true
             default: false
             }
         }

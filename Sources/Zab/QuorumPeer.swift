@@ -520,7 +520,9 @@ package struct QuorumPeer: ~Copyable, Sendable {
         _ reason: StepDownReason, at now: Instant, into effects: inout [Effect]
     ) {
         lastStepDownReason = reason
-        effects.append(.report(.steppedDown(reason)))
+        let isAnnounced =
+            reason == .leaderLost && role != .looking && handOver?.epoch == phase.epoch
+        effects.append(.report(.steppedDown(isAnnounced ? .leaderHandedOver : reason)))
         // Record the commit point now, since no further heartbeat will. If this server has just
         // refused a leader that lacks committed transactions, it needs the commit point to refuse
         // that leader again after a restart.

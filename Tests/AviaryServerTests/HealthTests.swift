@@ -10,7 +10,7 @@ struct HealthTests {
         var told: [Int64] = []
         var news: [Int64] = []
         for second: Int64 in 0..<25 {
-            if health.failed(at: second * 1000) { news.append(second) }
+            if health.failed(at: second * 1000, cause: "Input/output error") { news.append(second) }
             if health.isReportDue { told.append(second) }
         }
         #expect(news == [0])

@@ -190,7 +190,7 @@ struct MemberStartupTests {
     }
 
     @Test func `without a record of earlier lists only a file with later ids is refused`() throws {
-        var notes: [String] = []
+        var notes: [StartupNote] = []
         let stored = StoredMembership.resolve(
             listed: Self.members(4), stored: nil,
             logged: Self.members(4, 5, 6, version: 9).committed,

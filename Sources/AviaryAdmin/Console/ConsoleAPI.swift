@@ -55,7 +55,8 @@ struct ConsoleAPI: Sendable {
                 ("waiting", .number(core.waiting)), ("syncs", .number(disk.syncTimes.count)),
                 ("syncMilliseconds", .integer(disk.syncTimes.percentile(0.99))),
                 ("znodeCount", .number(core.znodeCount)),
-                ("logWritable", .bool(monitor.isLogWritable)),
+                ("logWritable", .bool(monitor.diskFaults.log == nil)),
+                ("logError", monitor.diskFaults.log.map { .string($0) } ?? .null),
                 ("uptime", .integer(monitor.uptimeMilliseconds)),
             ] + monitor.names)
     }

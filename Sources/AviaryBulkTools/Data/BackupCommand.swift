@@ -48,7 +48,7 @@ struct BackupCommand: AsyncParsableCommand {
               aviary backup /backup/today --client-dir orders/clients/admin
               aviary backup --follow /backup/orders --keep 7d --client-dir orders/clients/admin
 
-            Exit status: 0 the backup is complete and verified; 1 the data is corrupt; 2 wrong \
+            Exit status: 0 the backup is complete and verified; 1 the data is corrupt, or logs are missing; 2 wrong \
             usage, the transaction log was not found, no server sent a snapshot, or a file could \
             not be read or written. Unless it is 0, there is no OUT. With --follow: 0 stopped by a \
             signal; 2 wrong usage, no permission, or OUT cannot be used.

@@ -38,7 +38,7 @@ struct VerifyDataCommand: ParsableCommand {
               aviary data verify /var/lib/aviary --log-dir /var/log/aviary --json
 
             Exit status: 0 a server would start; 1 it would not, or needs a repair from its peers, \
-            or a backup has damaged files; \
+            or a backup has damaged files, or --require-data finds none; \
             2 wrong usage, the transaction log was not found, or the files cannot be read.
             """)
 
@@ -49,6 +49,12 @@ struct VerifyDataCommand: ParsableCommand {
         help: ArgumentHelp("The dataLogDir of zoo.cfg, if it has one.", valueName: "directory"),
         completion: .directory)
     var logDir: String?
+
+    @Flag(
+        help:
+            "Exit with 1 if there is no snapshot and no log, as in a backup that was never written."
+    )
+    var requireData = false
 
     @Flag(help: "Print one JSON object.")
     var json = false
@@ -66,6 +72,9 @@ struct VerifyDataCommand: ParsableCommand {
             var start = StartupDryRun(directories)
             let tree = try dryRunStartup(&start, files, logs)
             try directories.requireLog()
+            if requireData, start.recovery.start == nil, start.recovery.replayed == 0 {
+                throw StorageError(.missing, "there is no data in \(dataDir); is its disk mounted?")
+            }
             let epoch = try EpochFiles.epoch(EpochFiles.names[0], in: files)
             progress.finish()
             let notes =
@@ -116,7 +125,7 @@ struct VerifyDataCommand: ParsableCommand {
         let isRecovering = member?.recovered.condition.isRecovering ?? isMarked
         let note =
             "as a member it is recovering, and counts towards no quorum until it has a leader's data"
-        return (member?.notes ?? []) + (isRecovering ? [note] : [])
+        return (member?.notes.map(\.text) ?? []) + (isRecovering ? [note] : [])
     }
 
     /// Conditions that this server tolerates, but that may matter to another server or to the

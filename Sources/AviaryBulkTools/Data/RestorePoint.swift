@@ -38,8 +38,7 @@ struct RestorePoint: ParsableArguments {
         do throws(StorageError) {
             return try restoration.prepare(snapshots: snapshots, logs: logs)
         } catch {
-            guard toZxid == nil, toTime == nil, error.code == .missing,
-                error.message.hasPrefix("there is no /")
+            guard toZxid == nil, toTime == nil, restoration.lacksSubtree
             else { throw error }
             throw StorageError(
                 .missing,

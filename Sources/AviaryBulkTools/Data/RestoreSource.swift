@@ -16,7 +16,7 @@ struct RestoreSource {
 
     /// Writes its warnings to standard error.
     ///
-    /// - Throws: `missing` if no history has the time, or two disagree about it.
+    /// - Throws: `missing` if no history has the time, or two disagree about it or about the zxid.
     init(_ point: Restoration.Target, in source: ServerDirectories, _ progress: Progress)
         throws(StorageError)
     {
@@ -41,14 +41,29 @@ struct RestoreSource {
     private mutating func choose(_ zxid: Zxid, among all: [SourceHistory], _ progress: Progress)
         throws(StorageError)
     {
-        // Two ensembles can use the same zxids.
-        for candidate in all where candidate.kind != .setAside(.diverged) {
-            guard let oldest = try SnapshotFile.all(in: candidate.snapshots(progress)).first,
+        // Each diverged history ends the data of another ensemble, which may have used the same zxids.
+        var candidates: [SourceHistory] = []
+        var isEnsembleFound = false
+        for candidate in all {
+            if candidate.kind == .setAside(.diverged) { isEnsembleFound = false }
+            guard !isEnsembleFound,
+                let oldest = try SnapshotFile.all(in: candidate.snapshots(progress)).first,
                 oldest.zxid <= zxid
             else { continue }
-            history = candidate
-            return
+            candidates.append(candidate)
+            isEnsembleFound = true
         }
+        var matches: [SourceHistory] = []
+        for candidate in candidates where candidates.count > 1 {
+            if try candidate.contains(zxid, progress) { matches.append(candidate) }
+        }
+        if matches.count > 1 {
+            throw StorageError(
+                .missing,
+                "\(matches.map(\.name).joined(separator: " and ")) each contain \(zxid), since the ensemble was "
+                    + "restored or lost its data; name the one that you mean as the backup")
+        }
+        history = matches.first ?? candidates.first ?? history
     }
 
     private mutating func choose(

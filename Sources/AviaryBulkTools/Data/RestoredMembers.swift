@@ -64,7 +64,7 @@ struct RestoredMembers {
         guard let configuration, configuration.core.reconfigEnabled, let before = members else {
             return
         }
-        var ignored: [String] = []
+        var ignored: [StartupNote] = []
         let resolved = StoredMembership.resolve(
             listed: StoredMembership(committed: before), stored: nil, logged: logged,
             committed: Zxid(.max), discarding: configuration.discardedMembership, notes: &ignored)

@@ -1,5 +1,7 @@
 import ArgumentParser
 import AviaryCommandLine
+import AviaryConfiguration
+import AviaryCore
 import AviaryStorage
 import AviarySystem
 import AviaryText
@@ -54,6 +56,16 @@ struct SetAsideCommand: ParsableCommand {
             let aside = try SetAside(directories, at: now)
             if !dryRun { try aside.carryOut() }
             report(aside, in: directories.dataDir, output)
+            if let configuration = directories.configuration, !aside.moves.isEmpty,
+                configuration.ensemble == nil
+                    || (aside.members?.committed ?? configuration.ensemble)?.voters == [
+                        configuration.core.server
+                    ]
+            {
+                writeToStandardError(
+                    "aviary: warning: there is no other member to copy from; unless you restore a backup or "
+                        + "join an ensemble first, this server will have an EMPTY tree\n")
+            }
         } catch {
             throw ToolExit.because(error)
         }

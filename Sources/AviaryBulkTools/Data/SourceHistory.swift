@@ -1,6 +1,7 @@
 import AviaryCommandLine
 import AviaryStorage
 import AviarySystem
+import AviaryWire
 
 /// One unbroken history among the files of a backup or a server.
 struct SourceHistory {
@@ -33,6 +34,20 @@ struct SourceHistory {
 
     var replacement: Int? { if case .replaced(let number) = kind { number } else { nil } }
     var name: String { snapshotDirectory + (replacement.map { "/replaced.\($0).*" } ?? "") }
+
+    /// A damaged history may have had any zxid up to its end.
+    func contains(_ zxid: Zxid, _ progress: Progress) throws(StorageError) -> Bool {
+        if try SnapshotFile.all(in: snapshots(progress)).contains(where: { $0.zxid == zxid }) {
+            return true
+        }
+        if try LogCursor.time(of: zxid, in: logs(progress)) != nil { return true }
+        guard try SelfContainedMark.end(in: snapshots(progress)) ?? zxid >= zxid else {
+            return false
+        }
+        var scanner = HistoryScanner()
+        return try !scanner.scan(snapshots: snapshots(progress), logs: logs(progress)).damage
+            .isEmpty
+    }
 
     func snapshots(_ progress: Progress) throws(StorageError) -> ServerFiles {
         try Place.open(snapshotDirectory, replacement: replacement, progress)

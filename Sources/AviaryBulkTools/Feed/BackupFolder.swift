@@ -121,11 +121,16 @@ package struct BackupFolder: ~Copyable {
     }
 
     /// When a history was last set aside, in milliseconds since 1970.
-    var lastGap: Int64? {
-        guard let name = Self.earlierHistories(in: path).last?.name else { return nil }
-        var text = Array(name.suffix(Self.timeLength))
-        for (index, separator) in zip([4, 7, 13, 16], "--::") { text.insert(separator, at: index) }
-        return Timestamp(String(text))?.milliseconds
+    var lastGap: Int64? { Self.earlierHistories(in: path).last.flatMap { Self.time(in: $0.name) } }
+
+    var lastDivergence: Int64? {
+        Self.earlierHistories(in: path).last { $0.ending == .diverged }.flatMap {
+            Self.time(in: $0.name)
+        }
+    }
+
+    private static func time(in name: String) -> Int64? {
+        Timestamp(String(name.suffix(timeLength)))?.milliseconds
     }
 
     /// The length of `Timestamp.forFileNames`.

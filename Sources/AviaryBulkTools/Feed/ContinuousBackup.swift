@@ -80,6 +80,7 @@ final class ContinuousBackup: FeedConsumer {
         report("ready", "\(folder.path) holds everything up to \(resumed.lastZxid)")
         log = consume resumed
         (status.lastGap, nextUpkeep) = (folder.lastGap ?? 0, .now)
+        status.lastDivergence = folder.lastDivergence ?? 0
     }
 
     // MARK: The stream

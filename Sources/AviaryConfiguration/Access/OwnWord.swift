@@ -10,6 +10,8 @@ package enum OwnWord: String, CaseIterable, Sendable {
 
     /// None of these words changes any state.
     package static let diagnosticWords = ["mntr", "conf", "cons", "dirs", "hash"]
+    /// Those of them that describe only the server itself, and are answered without a quorum too.
+    package static let localWords = ["mntr", "conf"]
 }
 
 /// The part of a login that is sent with a word.

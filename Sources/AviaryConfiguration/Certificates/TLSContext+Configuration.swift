@@ -33,10 +33,10 @@ extension TLSContext {
             } catch {
                 throw ConfigurationError(
                     file: configuration.file ?? "zoo.cfg", line: nil,
-                    reason: "the \(side.prefix) keys: \(error)")
+                    reason: "the \(side.prefix) keys: \(error)", isDenied: error.isDenied)
             }
         } catch {
-            throw LaunchError(message: error.description, exitCode: 2)
+            throw LaunchError(error)
         }
         for notice in notices { logger.warning("\(notice)") }
     }

@@ -1,8 +1,15 @@
 import AviaryDigests
 
-/// Warnings and errors for security settings that are set but have no effect.
+/// Warnings and errors for settings that are set but have no effect.
 extension ZooCfgReading {
     mutating func warnAboutInactiveKeys() {
+        if let entry = configuration.origins.entries.last(where: {
+            $0.key == "autopurge.retainTime"
+        }),
+            IntervalText.milliseconds(of: entry.value) ?? 0 < 0
+        {
+            advise(entry, "is negative, which keeps no extra history; write a duration such as 24h")
+        }
         let security = configuration.security
         if !security.enforceAuthEnabled, !security.sessionRequireClientSASLAuth {
             warnAboutKeys(

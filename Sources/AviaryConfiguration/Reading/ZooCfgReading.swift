@@ -76,7 +76,9 @@ struct ZooCfgReading {
             return meant.flatMap { $0 == entry.key ? nil : "; \($0) may be meant" } ?? ""
         }
         guard let key = ConfigurationKey.named(entry.key) else {
-            return warn(entry, "is not a key of zoo.cfg and is ignored\(advice)")
+            warn(entry, "is not a key of zoo.cfg and is ignored\(advice)")
+            warnings[warnings.count - 1].isUnknownKey = true
+            return
         }
         switch key.use {
         case .setting(let setting):

@@ -59,7 +59,7 @@ final class AuditLog: Sendable {
         LaunchError(
             message:
                 "audit.file=\(path) cannot be written: \(error); check its directory and permissions, or leave it out",
-            exitCode: 2)
+            exitCode: 2, isDenied: error == .permissionDenied)
     }
 
     /// The number of lines lost to a full queue or a failed write.

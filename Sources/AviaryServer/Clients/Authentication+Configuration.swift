@@ -48,7 +48,7 @@ extension SASLPolicy {
             let section = security.jaasSection
             // Many JAAS files have only a client section. Apache's server then starts without SASL.
             let hasSection = try SASLUsers.has(section: section, jaas: text, file: file)
-            if hasSection || security.asksForSASL(membersUseIt: !isNeeded) {
+            if hasSection || security.needsJAASSection {
                 passwords = try SASLUsers.parse(
                     jaas: text, section: section, file: file,
                     properties: security.javaProperties.exposed)
@@ -78,7 +78,8 @@ extension SASLPolicy {
         do throws(TextFileError) {
             return try readTextFile(file, mayBeLatin1: mayBeLatin1)
         } catch {
-            throw ConfigurationError(file: file, line: nil, reason: error.reason)
+            throw ConfigurationError(
+                file: file, line: nil, reason: error.reason, isDenied: error.isDenied)
         }
     }
 

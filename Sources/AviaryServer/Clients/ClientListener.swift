@@ -95,6 +95,7 @@ struct ClientListener: Sendable {
                 within: tls.handshakeTime
             ) { result in
                 place.leave()
+                tls.context.clientExpiries.note(result, on: channel)
                 client.secured(result.mapError(tls.explained), by: plaintext)
             }
             return true

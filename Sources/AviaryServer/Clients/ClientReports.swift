@@ -90,8 +90,16 @@ extension ConnectionEnd {
         case .roleChanged, .notServing, .readOnly, .unknownSession,
             .clientAhead(_, _, isLost: false):
             .info
-        default: .warning
+        default: unknownWord == nil ? .warning : .notice
         }
+    }
+
+    /// Four letters read as a length of more than 1.5 GB.
+    private var unknownWord: String? {
+        guard case .lengthOutOfBounds(let length, _) = self else { return nil }
+        let bytes = [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: length >> $0) }
+        let isWord = bytes.allSatisfy((UInt8(ascii: "a")...UInt8(ascii: "z")).contains)
+        return isWord ? String(decoding: bytes, as: UTF8.self) : nil
     }
 
     /// A short label without per-client details.
@@ -116,7 +124,7 @@ extension ConnectionEnd {
         case .wrongPassword: "wrong session password"
         case .http: "HTTP"
         case .tls: "TLS"
-        case .lengthOutOfBounds, .longMultiRead: "len error"
+        case .lengthOutOfBounds, .longMultiRead: unknownWord == nil ? "len error" : "unknown word"
         case .malformed: "malformed request"
         case .unknownRequest: "unknown request type"
         case .largeRequests: "too many large requests"
@@ -159,7 +167,9 @@ extension ConnectionEnd {
                 + "connection_throttle_ keys allow"
         case .clientAhead, .noSessionInTime, .unknownSession, .wrongPassword: sessionMessage
         case .http, .tls, .lengthOutOfBounds, .longMultiRead, .malformed, .unknownRequest:
-            protocolMessage
+            unknownWord.map {
+                "closed a connection: \($0) is not a four letter word of this server"
+            } ?? protocolMessage
         case .largeRequests(let limit):
             "closed a client's connection: large requests in flight would exceed "
                 + "largeRequestMaxBytes=\(limit)"

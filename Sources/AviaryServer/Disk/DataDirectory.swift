@@ -20,8 +20,8 @@ struct DataDirectory: ~Copyable {
     /// The number of transactions replayed from the log.
     let replayed: Int
     let statistics: DiskStatistics
-    /// Warnings from recovery, to be logged.
-    let notes: [String]
+    /// Notes from recovery, to be logged.
+    let notes: [StartupNote]
     /// The additional files of an ensemble member; nil in a standalone server.
     let member: MemberFiles?
     let recovered: QuorumPeer.Recovered
@@ -69,11 +69,11 @@ struct DataDirectory: ~Copyable {
         }
     }
 
-    private static func removeBackupMark(in files: inout PosixFiles, _ notes: inout [String])
+    private static func removeBackupMark(in files: inout PosixFiles, _ notes: inout [StartupNote])
         throws(StorageError)
     {
         if try BackupLog.cursor(in: files) != nil {
-            notes.append(
+            notes.warning(
                 "\(files.directory) was a continuous backup, which cannot be resumed now, and whose history "
                     + "this server will purge; aviary restore leaves a backup unchanged")
         }
@@ -82,6 +82,7 @@ struct DataDirectory: ~Copyable {
 
     private static func checkHasData(_ configuration: ServerConfiguration) throws(StorageError) {
         var finding = "there is no data in \(configuration.snapshotDirectory)"
+        var isDenied = false
         do {
             let snapshots = try PosixFiles(reading: configuration.snapshotDirectory)
             // A restored directory has no log yet.
@@ -91,11 +92,12 @@ struct DataDirectory: ~Copyable {
             }
             if try !SnapshotFile.all(in: snapshots).isEmpty { return }
         } catch {
-            finding = error.finding
+            (finding, isDenied) = (error.finding, error.isDenied)
         }
         throw StorageError(
             .failed,
-            "\(finding), and requireData=true; has the data been moved there, and can the service see its disk?"
+            "\(finding), and requireData=true; has the data been moved there, and can the service see its disk?",
+            isDenied: isDenied
         )
     }
 
@@ -107,7 +109,7 @@ struct DataDirectory: ~Copyable {
         var logFiles = try PosixFiles(directory: logPath)
         let areApart = logFiles.directory != dataFiles.directory
         let locks = Locks(data: dataLock, log: areApart ? try DirectoryLock(logFiles) : nil)
-        var notes: [String] = []
+        var notes: [StartupNote] = []
         try Self.checkSync(of: dataFiles, &notes)
         if areApart { try Self.checkSync(of: logFiles, &notes) }
 
@@ -166,18 +168,20 @@ struct DataDirectory: ~Copyable {
         recovered = startup?.recovered ?? QuorumPeer.Recovered(lastZxid: tree.lastProcessedZxid)
         self.statistics = statistics
         replayed = recovery.replayed
-        self.notes = notes + recovery.notes
+        self.notes = notes + recovery.findings
         self.tree = tree
     }
 
     private static let maximumPreallocationKiB = 256 << 10
     private static let preallocationsPerDisk = 16
 
-    private static func preallocation(_ configuration: ServerConfiguration, _ notes: inout [String])
+    private static func preallocation(
+        _ configuration: ServerConfiguration, _ notes: inout [StartupNote]
+    )
         -> Int
     {
         if configuration.preAllocSizeKiB > maximumPreallocationKiB {
-            notes.append("preAllocSize is in KiB, and is capped at \(maximumPreallocationKiB)")
+            notes.warning("preAllocSize is in KiB, and is capped at \(maximumPreallocationKiB)")
         }
         let bytes = min(configuration.preAllocSizeKiB, maximumPreallocationKiB) << 10
         guard let disk = Files.space(at: configuration.logDirectory), disk.size > 0 else {
@@ -186,16 +190,16 @@ struct DataDirectory: ~Copyable {
         return min(bytes, disk.size / preallocationsPerDisk)
     }
 
-    private static func supporters(in files: borrowing PosixFiles, _ notes: inout [String])
+    private static func supporters(in files: borrowing PosixFiles, _ notes: inout [StartupNote])
         -> [ServerID]
     {
         if let supporters = ServerListFile.supporters.load(in: files) { return supporters }
-        notes.append("ignoring the corrupt file \(ServerListFile.supporters.name)")
+        notes.warning("ignoring the corrupt file \(ServerListFile.supporters.name)")
         return []
     }
 
     private static func membershipFiles(
-        _ configuration: ServerConfiguration, _ notes: inout [String]
+        _ configuration: ServerConfiguration, _ notes: inout [StartupNote]
     ) -> MembershipFiles? {
         guard configuration.core.reconfigEnabled, let file = configuration.file else { return nil }
         do throws(StorageError) {
@@ -203,7 +207,7 @@ struct DataDirectory: ~Copyable {
             if configuration.dynamicConfigFile == nil { try files.backUp() }
             return files
         } catch {
-            notes.append(
+            notes.notice(
                 "cannot rewrite \(file) (\(error.cause ?? error.message)); reconfigurations are stored with the data only"
             )
             return nil
@@ -211,10 +215,10 @@ struct DataDirectory: ~Copyable {
     }
 
     private static func checkSync(
-        of files: borrowing PosixFiles, _ notes: inout [String]
+        of files: borrowing PosixFiles, _ notes: inout [StartupNote]
     ) throws(StorageError) {
         if try files.canSyncDirectory() { return }
-        notes.append(
+        notes.warning(
             "the file system of \(files.directory) cannot fsync directories: a log or snapshot that was "
                 + "created shortly before a power failure may be missing after it")
     }

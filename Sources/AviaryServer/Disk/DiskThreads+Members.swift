@@ -102,7 +102,8 @@ extension DiskThreads {
                 }
                 self.dataDirHealth.withLock { _ = $0.succeeded() }
             } catch {
-                guard self.dataDirHealth.withLock({ $0.failed(at: start) }) else { return }
+                guard self.dataDirHealth.withLock({ $0.failed(at: start, cause: error.cause) })
+                else { return }
                 self.logger.warning(
                     "cannot record the last committed zxid", metadata: ["error": "\(error)"])
             }

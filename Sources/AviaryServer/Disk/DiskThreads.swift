@@ -20,9 +20,10 @@ final class DiskThreads: Sendable {
     /// Records the commit point in `dataDir`, so that the log never waits for that disk.
     let noteThread = NIOThreadPool(numberOfThreads: 1)
     let pendingNote = Mutex<Zxid?>(nil)
-    /// The health of the disk of `dataDir`, judged by the writes of the commit point, which are the
-    /// only regular writes to that directory.
+    /// The health of the disk of `dataDir`, judged by the writes of the commit point.
     let dataDirHealth = Mutex(Health())
+    /// For `dataDir`, and then for `dataLogDir` if that is another directory.
+    private let probes: [DirectoryProbe]
     /// The directory locks; nil once the threads have ended.
     private let locks: Mutex<DataDirectory.Locks?>
     let log: Mutex<TransactionLog<PosixFiles>>
@@ -56,6 +57,8 @@ final class DiskThreads: Sendable {
         self.snapshots = Mutex(snapshots)
         self.member = Mutex(member)
         purger = Purger(configuration, logger)
+        let (data, logs) = (configuration.snapshotDirectory, configuration.logDirectory)
+        probes = (data == logs ? [data] : [data, logs]).map { DirectoryProbe($0, logger) }
         slowSyncMilliseconds = Int64(configuration.fsyncWarningThresholdMilliseconds)
         measured = Mutex(statistics)
         dataArguments = configuration.dataArguments
@@ -226,7 +229,10 @@ final class DiskThreads: Sendable {
 
     private func reportFailure(_ error: StorageError, _ driver: ServerDriver) {
         let (isFirst, shouldReport) = health.withLock { health in
-            (health.failed(at: Clock.now.monotonicMilliseconds), health.isReportDue)
+            (
+                health.failed(at: Clock.now.monotonicMilliseconds, cause: error.cause),
+                health.isReportDue
+            )
         }
         measured.withLock { $0.logErrors += 1 }
         if isFirst { driver.storageHealthChanged() }
@@ -259,6 +265,7 @@ final class DiskThreads: Sendable {
     /// Checks whether a disk has stalled. To be called periodically from another thread.
     func lookAtHealth(of driver: ServerDriver) {
         let now = Clock.now.monotonicMilliseconds
+        for probe in probes { probe.run(at: now) }
         if dataDirHealth.withLock({ $0.newlyStalled(at: now) }) != nil {
             logger.error("the disk of dataDir is stalled; snapshots and elections will wait for it")
         }
@@ -272,7 +279,13 @@ final class DiskThreads: Sendable {
 
     /// Whether writes can be made durable now.
     var isLogWritable: Bool { health.withLock { !$0.isStalled } }
-    var isDataDirWritable: Bool { dataDirHealth.withLock { !$0.isStalled } }
+
+    var faults: DiskFaults {
+        DiskFaults(
+            log: health.withLock { $0.fault },
+            dataDir: probes[0].fault ?? dataDirHealth.withLock { $0.fault },
+            dataLogDir: probes.last?.fault)
+    }
 
     private func writePaced(
         _ snapshot: TreeSnapshot, to store: inout Purger.Store, unless isCancelled: () -> Bool

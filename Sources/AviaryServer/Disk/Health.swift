@@ -2,8 +2,8 @@
 struct Health: Sendable {
     /// When the log thread began its current wait for the disk, in monotonic milliseconds.
     var busySince: Int64?
-    /// Whether writes are currently failing to become durable.
-    private(set) var isStalled = false
+    /// Why writes are currently failing to become durable, without any path; nil if they work.
+    private(set) var fault: String?
     private var reportedAt: Int64?
     /// Whether the last failure should be logged.
     private(set) var isReportDue = false
@@ -11,19 +11,21 @@ struct Health: Sendable {
     private static let stalledMilliseconds: Int64 = 5000
     private static let reportIntervalMilliseconds: Int64 = 10_000
 
+    var isStalled: Bool { fault != nil }
+
     /// - Returns: whether the disk was stalled or failing before.
     mutating func succeeded() -> Bool {
         defer {
             busySince = nil
-            isStalled = false
+            fault = nil
             reportedAt = nil
         }
         return isStalled
     }
 
     /// - Returns: whether this is the first failure since the last success.
-    mutating func failed(at now: Int64) -> Bool {
-        defer { isStalled = true }
+    mutating func failed(at now: Int64, cause: String?) -> Bool {
+        defer { fault = cause ?? "see the server's log" }
         isReportDue = reportedAt.map { now - $0 >= Self.reportIntervalMilliseconds } ?? true
         if isReportDue { reportedAt = now }
         return !isStalled
@@ -35,7 +37,7 @@ struct Health: Sendable {
         guard !isStalled, let busySince, now - busySince > Self.stalledMilliseconds else {
             return nil
         }
-        isStalled = true
+        fault = "the disk is hung"
         return now - busySince
     }
 }

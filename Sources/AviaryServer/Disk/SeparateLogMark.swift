@@ -39,7 +39,7 @@ struct SeparateLogMark {
 
     /// Writes or removes the marker. Call after recovery, and before any `SelfContainedMark` is
     /// removed.
-    func update(in files: inout PosixFiles, logDirectory: String, notes: inout [String])
+    func update(in files: inout PosixFiles, logDirectory: String, notes: inout [StartupNote])
         throws(StorageError)
     {
         let recorded = try? readTextFile(path)
@@ -50,7 +50,7 @@ struct SeparateLogMark {
         if !hadLogDirectory, try !SnapshotFile.all(in: files).isEmpty,
             try !SelfContainedMark.exists(in: files)
         {
-            notes.append(
+            notes.warning(
                 "\(logDirectory) did not exist, so the server starts from its snapshot alone; if it has "
                     + "logged before, stop it now and check that the log disk is mounted")
         }

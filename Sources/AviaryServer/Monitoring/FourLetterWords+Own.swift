@@ -28,13 +28,17 @@ extension FourLetterWords {
 
     /// Answers one of the doctor's words, which need not be in the whitelist.
     func diagnose(_ request: WordRequest, then completion: @escaping Completion) {
-        guard monitoringCaller(of: request, else: completion) != nil else { return }
+        // A caller that may use the plain word would have the same answer if there were a quorum.
+        let isListed = allows(request.innerWord) && !monitor.status.isServing
+        guard isListed || monitoringCaller(of: request, else: completion) != nil else { return }
         let (word, port) = (request.innerWord, request.channel.localAddress?.port ?? 0)
         let words = with(whitelist: .words(OwnWord.diagnosticWords))
         if words.isList(word) {
             return words.list(word, port: port, for: request.channel, then: completion)
         }
-        completion(ByteBuffer(string: words.answer(to: word, mask: nil, port: port) ?? ""))
+        completion(
+            ByteBuffer(
+                string: words.answer(to: word, mask: nil, port: port, isDiagnosis: true) ?? ""))
     }
 
     /// A refusal begins with Apache's line, which scripts and earlier commands match.

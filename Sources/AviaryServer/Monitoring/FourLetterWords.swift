@@ -33,7 +33,8 @@ final class FourLetterWords: Sendable {
         FourLetterWords(whitelist: whitelist, monitor, lists: lists)
     }
 
-    /// Deviation: Aviary's own word, which reports what a member without a leader is waiting for.
+    /// Deviation: Aviary's own word, which reports what a member without a leader is waiting for,
+    /// and why a disk cannot be written.
     /// Like `srvr`, the word is always allowed. The report is not added to `srvr`, because scripts
     /// match the entire `srvr` response.
     static let waitingWord = "wait"
@@ -63,16 +64,21 @@ final class FourLetterWords: Sendable {
 
     /// The full response, or nil for an unknown word.
     ///
-    /// - Parameter mask: the trace mask that follows `stmk`.
-    func answer(to word: String, mask: Int64?, port: Int) -> String? {
+    /// - Parameters:
+    ///   - mask: the trace mask that follows `stmk`.
+    ///   - isDiagnosis: `mntr` and `conf` then answer without a quorum, which Apache's do not.
+    func answer(to word: String, mask: Int64?, port: Int, isDiagnosis: Bool = false) -> String? {
         guard allows(word) else { return Self.refusal(of: word) }
         let status = monitor.status
-        if !status.isServing, let answer = Self.answerWithoutQuorum(to: word) {
+        let isLocal = isDiagnosis && OwnWord.localWords.contains(word)
+        if !status.isServing, !isLocal, let answer = Self.answerWithoutQuorum(to: word) {
             return word == "srvr" ? answer + logLine : answer
         }
         switch word {
         case "ruok": return "imok"
-        case Self.waitingWord: return status.waitingLine
+        case Self.waitingWord:
+            let lines = status.waitingLine + driver.diskFaults.lines
+            return lines.isEmpty ? "Nothing to report\n" : lines
         case "isro": return status.isReadOnly ? "ro" : status.servesClients ? "rw" : "null"
         case "srvr": return status.heading + status.figures + logLine
         case "stat":
@@ -241,7 +247,7 @@ extension ServerStatus {
                 + "member, run `aviary data set-aside` on it, and start it again. Otherwise see \"A member "
                 + "that does not join\" in operate.md"
             : waiting?.explanation(at: Instant(milliseconds: now.monotonicMilliseconds))
-        return explanation.map { "Waiting: \($0)\n" } ?? "Nothing to report\n"
+        return explanation.map { "Waiting: \($0)\n" } ?? ""
     }
 }
 

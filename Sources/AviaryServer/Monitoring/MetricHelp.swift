@@ -1,6 +1,6 @@
 /// Help texts for the Prometheus endpoint.
 enum MetricHelp {
-    /// Aviary's own metrics, which get the prefix `aviary_` in Prometheus.
+    /// Aviary's own metrics. In Prometheus they get the prefix `aviary_`, and are reported without a quorum too.
     static let own: Set<String> = [
         "data_dir_writable", "possible_data_loss", "leader_losses", "admin_port_exposed",
         "log_writable", "sequence_numbers_used_percent", "tls_certificate_days_left",
@@ -18,6 +18,8 @@ enum MetricHelp {
         "tenant_ephemerals", "keeper_extensions",
         "backup_start_timestamp_seconds", "backup_gap_timestamp_seconds", "backup_damaged_files",
         "backup_shortened", "leader_round_trip_seconds", "leader_priority_wait_seconds",
+        "log_dir_writable", "tls_client_certificate_days_left",
+        "backup_divergence_timestamp_seconds",
     ]
 
     /// Metrics that appear only in `mntr`, for collectors that expect them; Prometheus has them
@@ -28,10 +30,6 @@ enum MetricHelp {
         "possible_data_loss_after_zxid", "memory_tree_limit_server_id",
         "keeper_extensions_missing_server_id", "backup_end_timestamp_seconds", "backup_lag_seconds",
     ]
-
-    /// Gauges that are still reported while a member is not serving, since they may explain why it
-    /// is not.
-    static let withoutQuorum: Set<String> = ["log_writable", "data_dir_writable"]
 
     /// Keyed metrics, which have no samples until a key exists.
     static let keyed: [(String, PrometheusText.Kind)] = [
@@ -64,7 +62,12 @@ enum MetricHelp {
         "connection_request_count": "Client handshakes.",
         "connection_revalidate_count": "Handshakes of clients that reconnected with their session.",
         "connection_token_deficit": "Tokens missing from the connection throttle at a handshake.",
-        "data_dir_writable": "0 if a member's writes to its dataDir fail or hang, otherwise 1.",
+        "data_dir_writable": "0 if a recent write to dataDir failed or hangs, otherwise 1.",
+        "log_dir_writable": "0 if a new file cannot be created in dataLogDir, otherwise 1.",
+        "tls_client_certificate_days_left":
+            "The fewest days until a connected client's certificate expires.",
+        "backup_divergence_timestamp_seconds":
+            "When the continuous backup last found that the ensemble had lost or replaced its data; 0 if never.",
         "dbinittime": "Time to load the data at the start, in ms.",
         "diff_count": "Learners synchronized with a diff.",
         "digest_mismatches_count":

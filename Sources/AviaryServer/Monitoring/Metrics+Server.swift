@@ -31,19 +31,16 @@ extension Metrics {
         add(driver.portStatistics)
         // These metrics are specific to Aviary.
         gauge("log_writable", driver.isLogWritable ? 1 : 0)
-        gauge("data_dir_writable", driver.isDataDirWritable ? 1 : 0)
+        let faults = driver.diskFaults
+        gauge("data_dir_writable", faults.dataDir == nil ? 1 : 0)
+        gauge("log_dir_writable", faults.dataLogDir == nil ? 1 : 0)
         gauge("admin_port_claimable", isAdminPortClaimable ? 1 : 0)
         gauge("admin_port_exposed", isAdminPortExposed ? 1 : 0)
         gauge("flags_unconfirmed", configuration.configuration.startsOnGuess ? 1 : 0)
         let loss = driver.possibleLoss
         gauge("possible_data_loss", loss == nil ? 0 : 1)
         if let loss { gauge("possible_data_loss_after_zxid", loss.rawValue) }
-        if let days = configuration.certificateDaysLeft {
-            gauge("tls_certificate_days_left", days)
-            gauge("tls_reload_failed", configuration.hasFailedReload ? 1 : 0)
-            gauge("tls_crl_bytes", configuration.revocationByteCount)
-            gauge("tls_crl_missing_entries", configuration.missingRevocationCount)
-        }
+        addCertificates(configuration)
         add(driver.feed.backupStatus, at: now)
         if let count = driver.droppedAuditLines { gauge("audit_lines_dropped", count) }
         let fullest = configuration.disks.min {
@@ -74,6 +71,18 @@ extension Metrics {
         addIdle()
     }
 
+    private mutating func addCertificates(_ configuration: ConfigurationText) {
+        if let days = configuration.certificateDaysLeft {
+            gauge("tls_certificate_days_left", days)
+            gauge("tls_reload_failed", configuration.hasFailedReload ? 1 : 0)
+            gauge("tls_crl_bytes", configuration.revocationByteCount)
+            gauge("tls_crl_missing_entries", configuration.missingRevocationCount)
+        }
+        if let days = configuration.clientCertificateDaysLeft {
+            gauge("tls_client_certificate_days_left", days)
+        }
+    }
+
     private mutating func add(_ backup: BackupStatus, at now: Now) {
         if backup.end > 0 {
             gauge("backup_end_timestamp_seconds", backup.end / 1000)
@@ -81,6 +90,7 @@ extension Metrics {
         }
         gauge("backup_start_timestamp_seconds", (backup.start &+ 999) / 1000)
         gauge("backup_gap_timestamp_seconds", backup.lastGap / 1000)
+        gauge("backup_divergence_timestamp_seconds", backup.lastDivergence / 1000)
         gauge("backup_damaged_files", backup.damagedFiles)
         gauge("backup_shortened", backup.isShortened ? 1 : 0)
     }

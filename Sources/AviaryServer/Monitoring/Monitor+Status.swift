@@ -52,7 +52,7 @@ extension Monitor {
     private func answers(to words: [String]) -> [String: String] {
         let all = FourLetterWords(whitelist: .all, self)
         return words.reduce(into: [:]) {
-            $0[$1] = all.answer(to: $1, mask: nil, port: settings.clientPort)
+            $0[$1] = all.answer(to: $1, mask: nil, port: settings.clientPort, isDiagnosis: true)
         }
     }
 }

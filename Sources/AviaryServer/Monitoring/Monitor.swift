@@ -48,7 +48,7 @@ package final class Monitor: Sendable {
     package var diskStatistics: DiskStatistics { driver.diskStatistics }
 
     package var portStatistics: PortStatistics { driver.portStatistics }
-    package var isLogWritable: Bool { driver.isLogWritable }
+    package var diskFaults: DiskFaults { driver.diskFaults }
 
     package func learnerTraffic(on loop: any EventLoop) -> EventLoopFuture<[LearnerTraffic]> {
         driver.mainLoop.submit { self.driver.links.value?.learnerTraffic ?? [] }.hop(to: loop)

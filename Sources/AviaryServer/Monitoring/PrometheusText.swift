@@ -32,7 +32,7 @@ struct PrometheusText {
 
     /// - Parameters:
     ///   - totals: from `MetricHistory.totals`.
-    ///   - isServing: if false, most gauges are omitted, because existing alerts detect a lost
+    ///   - isServing: if false, Apache's gauges are omitted, because existing alerts detect a lost
     ///     quorum by their absence.
     ///   - names: the samples to include; empty means all.
     init(
@@ -49,7 +49,7 @@ struct PrometheusText {
         }
         for name in order {
             guard let metrics = families[name], let kind = metrics[0].metric.value.kind,
-                isServing || kind != .gauge || MetricHelp.withoutQuorum.contains(name)
+                isServing || kind != .gauge || MetricHelp.own.contains(name)
             else { continue }
             add(name, kind, metrics)
         }

@@ -146,5 +146,5 @@ extension ListeningSockets.Failure.Reason {
 
 extension SocketAddress {
     /// Whether this is the wildcard address.
-    fileprivate var isWildcard: Bool { ipAddress == "::" || ipAddress == "0.0.0.0" }
+    var isWildcard: Bool { ipAddress == "::" || ipAddress == "0.0.0.0" }
 }

@@ -4,6 +4,7 @@ import AviaryTLS
 package import Logging
 package import NIOCore
 import NIOPosix
+import Synchronization
 
 extension TLSContext {
     private static let refreshInterval = TimeAmount.seconds(10)
@@ -49,6 +50,19 @@ extension TLSContext {
         loop.scheduleRepeatedTask(initialDelay: .zero, delay: .hours(24)) { _ in
             guard let expiry = self.expiry else { return }
             logger.warning("\(expiry.text)")
+        }
+    }
+
+    /// Names the connected client whose certificate expires first, once a day.
+    func warnOfExpiringClients(on loop: any EventLoop, _ logger: Logger) {
+        let reported = Mutex<[ClientExpiries.Expiry: Int]>([:])
+        loop.scheduleRepeatedTask(initialDelay: .zero, delay: Self.refreshInterval) { _ in
+            guard let first = self.clientExpiries.first, first.isNear else { return }
+            let current = [first: first.daysLeft]
+            guard reported.withLock({ exchange(&$0, with: current) }) != current else { return }
+            logger.warning(
+                "a client's certificate expires; renew it, and restart the client",
+                metadata: ["certificate": "\(first.name)", "ends": "\(first.lastDay)"])
         }
     }
 

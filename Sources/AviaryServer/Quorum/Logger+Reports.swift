@@ -69,8 +69,8 @@ extension Logger {
         case .replaced(let leader), .reconfigured(let leader):
             notice("changing role after a reconfiguration", metadata: ["leader": "\(leader)"])
         default:
-            warning(
-                "starting a leader election",
+            log(
+                level: reason.isPlanned ? .notice : .warning, "starting a leader election",
                 metadata: ["reason": "\(reason.words)"])
         }
     }
@@ -114,6 +114,7 @@ extension QuorumPeer.StepDownReason {
         case .epochPassed(let epoch):
             "the leader's epoch is stale: this server has accepted epoch \(epoch); if this persists, the "
                 + "others were restored, and `aviary data set-aside` lets this server take their data"
+        case .leaderHandedOver: "the leader has handed over"
         case .leaderLost: "lost the connection to the leader"
         case .leaderSilent:
             "the leader timed out, or has dropped this server for lagging; see the leader's log"

@@ -158,7 +158,10 @@ final class MemberListener {
                 }
             case .failure(let failure):
                 if failure.isRefusal { security.driver?.countRefusedCredential() }
-                security.refuse(nil, channel, security.text(of: failure, isCaller: true))
+                // When two members call each other at once, one of them hangs up.
+                security.refuse(
+                    nil, channel, security.text(of: failure, isCaller: true),
+                    level: failure.cause == .silence ? .notice : .warning)
             }
         }
     }

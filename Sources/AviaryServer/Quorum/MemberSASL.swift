@@ -51,7 +51,7 @@ final class MemberSASL: Sendable {
             passwords = Mutex(Passwords(own: own, accepted: accepted))
             isRequired = keys.serverRequires
         } catch {
-            throw LaunchError(message: error.description, exitCode: 2)
+            throw LaunchError(error)
         }
     }
 

@@ -161,7 +161,10 @@ final class MemberSecurity {
     /// Logs why a member is rejected.
     ///
     /// - Parameter server: nil if the member has not sent its id.
-    func refuse(_ server: ServerID?, _ channel: any Channel, _ reason: String) {
+    func refuse(
+        _ server: ServerID?, _ channel: any Channel, _ reason: String,
+        level: Logger.Level = .warning
+    ) {
         let address = channel.remoteAddress?.ipAddress ?? "unknown"
         let key = server.map { "\($0)" } ?? address
         if notices[key] == nil && notices.count >= Self.maximumNotices { notices = [:] }
@@ -170,8 +173,8 @@ final class MemberSecurity {
             metadata["peer"] = "\(peer)"
         }
         logger.log(
-            level: notices[key, default: Notices()].level(reason), "rejected a member's connection",
-            metadata: metadata)
+            level: min(level, notices[key, default: Notices()].level(reason)),
+            "rejected a member's connection", metadata: metadata)
     }
 
     // MARK: Members by address

@@ -56,6 +56,12 @@ struct MemberTLS: Sendable {
         }
         guard comparesNames else { return nil }
         if members[server] != nil {
+            let owners = members.filter { peer.isFor(oneOf: $0.value.hosts) }.keys
+            if !isForHost, let owner = owners.min() {
+                return
+                    "its certificate \(peer.name) is for \(peer.hosts.hostList), and server.\(server) is "
+                    + "\(hosts.hostList); if it is server \(owner), correct its myid, and otherwise give it its own certificate"
+            }
             return isForHost
                 ? nil
                 : "its certificate \(peer.name) is for \(peer.hosts.hostList), and server.\(server) is "

@@ -8,6 +8,8 @@ package struct BackupStatus: Hashable, Sendable {
     package var end: Int64 = 0
     /// When the backup last had to begin a new history.
     package var lastGap: Int64 = 0
+    /// When it last did so because the ensemble lacked transactions that the backup had.
+    package var lastDivergence: Int64 = 0
     package var damagedFiles: Int64 = 0
     /// Whether history within `--keep` has been deleted.
     package var isShortened = false
@@ -27,11 +29,11 @@ package struct BackupStatus: Hashable, Sendable {
         guard let fields = input.readSlice(length: 8 + 8 * count) else { return nil }
         func field(_ index: Int) -> Int64 { max(0, fields.getInteger(at: 8 * index) ?? 0) }
         (end, start, lastGap) = (field(count == 0 ? 0 : 1), field(2), field(3))
-        (damagedFiles, isShortened) = (field(4), field(5) != 0)
+        (damagedFiles, isShortened, lastDivergence) = (field(4), field(5) != 0, field(6))
     }
 
     package var bytes: ByteBuffer {
-        let fields = [end, start, lastGap, damagedFiles, isShortened ? 1 : 0]
+        let fields = [end, start, lastGap, damagedFiles, isShortened ? 1 : 0, lastDivergence]
         var bytes = ByteBuffer(integer: -Int64(fields.count))
         for field in fields { bytes.writeInteger(field) }
         return bytes

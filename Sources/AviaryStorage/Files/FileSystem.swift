@@ -63,10 +63,12 @@ package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible 
     package let cause: String?
     /// The disk is full, or the user's disk quota is exhausted.
     package let isOutOfSpace: Bool
+    /// This user lacks a permission.
+    package let isDenied: Bool
 
     package init(
         _ code: Code, _ message: String, file: String? = nil, offset: Int? = nil,
-        cause: String? = nil, isOutOfSpace: Bool = false
+        cause: String? = nil, isOutOfSpace: Bool = false, isDenied: Bool = false
     ) {
         self.code = code
         self.message = message
@@ -74,6 +76,7 @@ package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible 
         self.offset = offset
         self.cause = cause
         self.isOutOfSpace = isOutOfSpace
+        self.isDenied = isDenied
     }
 
     package var description: String { message }

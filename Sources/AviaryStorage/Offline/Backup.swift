@@ -121,6 +121,16 @@ package struct Backup: Sendable {
         }
         try target.syncDirectory()
         try Recovery(source).checkCommitted(max(newest, lastCopied ?? newest), logFiles)
+        // A hole in a member's files proves nothing, since it may have taken a leader's snapshot.
+        if settings.includesAll, epochs.isEmpty || !checkpoints.isEmpty {
+            var scanner = HistoryScanner()
+            scanner.expectsNoHoles = true
+            let damage = try scanner.scan(snapshots: target, logs: target).damage
+            if let hole = damage.first(where: { $0.file == nil }) {
+                throw StorageError(
+                    .missing, "logs are missing from \(logFiles.directory): \(hole.problem)")
+            }
+        }
         return try verify(target, source)
     }
 

@@ -31,6 +31,8 @@ package struct Restoration: Sendable {
     package private(set) var recovery: Recovery
     package private(set) var droppedSessions = 0
     package private(set) var droppedEphemerals = 0
+    /// Whether `prepare` failed because the tree does not have the subtree.
+    package private(set) var lacksSubtree = false
 
     package init(_ settings: Settings) {
         self.settings = settings
@@ -67,13 +69,16 @@ package struct Restoration: Sendable {
         if limited.limit == nil, let summary = try LineageFile.load(last: .zero, in: files),
             summary.committed.counter > 0, summary.committed > tree.lastProcessedZxid
         {
-            recovery.notes.append(
+            recovery.findings.warning(
                 "the logs end at \(tree.lastProcessedZxid), but \(summary.committed) was committed")
         }
-        if try files.contains(RecoveringFile.name) { recovery.notes.append(Backup.recoveringNote) }
+        if try files.contains(RecoveringFile.name) {
+            recovery.findings.warning(Backup.recoveringNote)
+        }
         if let subtree = settings.subtree {
             droppedSessions = tree.sessions.count
             droppedEphemerals = tree.ephemeralCount
+            lacksSubtree = tree.find(subtree.path) == nil
             return try subtree.extract(from: tree, settings.recovery)
         }
         if settings.dropsEphemerals { dropEphemerals(of: &tree) }

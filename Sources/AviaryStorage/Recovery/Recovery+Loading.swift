@@ -26,19 +26,20 @@ extension Recovery {
         var refusals: [StorageError] = []
         let limit = settings.limit ?? Zxid(.max)
         let usable = candidates.filter { $0.zxid <= limit }
-        let notesBefore = notes.count
+        let notesBefore = findings.count
         for candidate in usable.reversed().prefix(Self.maximumCandidates) {
             do throws(StorageError) {
                 let tree = try load(candidate, files)
                 try checkReach(candidate, of: tree, files)
-                notes.append(
-                    contentsOf: refusals.map { "skipped a snapshot: \($0.message)" })
+                for refusal in refusals {
+                    findings.warning("skipped a snapshot: \(refusal.message)")
+                }
                 return tree
             } catch {
                 if refusals.isEmpty { missed = (candidate.zxid, error) }
                 refusals.append(error)
                 // Discard the state from the rejected snapshot.
-                notes.removeSubrange(notesBefore...)
+                findings.removeSubrange(notesBefore...)
                 digests = DigestCheck()
                 start = nil
             }
@@ -96,7 +97,7 @@ extension Recovery {
         let trailer = try reader.read(into: &tree, from: files)
         tree.finishLoading(zxid: candidate.zxid)
         if trailer.nodesWithoutList > 0 {
-            notes.append(
+            findings.warning(
                 "\(candidate.name) has no access control list for \(trailer.nodesWithoutList) "
                     + "nodes; only the super user may use those that the logs do not set")
         }

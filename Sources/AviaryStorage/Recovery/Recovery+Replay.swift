@@ -88,7 +88,7 @@ extension Recovery {
             guard let repair = end.repair else { continue }
             if let refusal = repair.refusal(in: directory) { throw refusal }
             if repair.action == .cut {
-                notes.append("\(end.log.name) ends in a torn entry at \(repair.offset)")
+                findings.notice("\(end.log.name) ends in a torn entry at \(repair.offset)")
             }
         }
         return repairs
@@ -200,13 +200,13 @@ extension Recovery {
             switch repair.action {
             case .remove:
                 try files.remove(name)
-                notes.append("removed \(name), which holds no transaction")
+                findings.notice("removed \(name), which holds no transaction")
             case .cut: try cut(repair, &files)
             case .mark:
                 let mark = [LogFormat.terminator]
                 try files.write(mark.raw, to: name, at: repair.offset - 1)
                 try files.truncate(name, to: repair.offset)
-                notes.append("completed the last entry of \(name), which lacked its end mark")
+                findings.notice("completed the last entry of \(name), which lacked its end mark")
             case .shorten: _ = try shorten(repair, &files)
             }
         }
@@ -241,7 +241,7 @@ extension Recovery {
         try files.syncDirectory()
         guard try shorten(repair, &files) else { return }
         let what = hasTornBatch ? "batch" : "entry, which was never acknowledged,"
-        notes.append(
+        findings.notice(
             "truncated a torn \(what) from \(name) at "
                 + "offset \(repair.offset); \(outcome)")
     }
@@ -258,7 +258,7 @@ extension Recovery {
             return true
         } catch {
             if error.code != .failed { throw error }
-            notes.append("could not truncate \(repair.log.name): \(error.message)")
+            findings.notice("could not truncate \(repair.log.name): \(error.message)")
             return false
         }
     }

@@ -41,7 +41,8 @@ package struct Recovery: Sendable {
 
     let settings: Settings
     /// Notes for the operator, in the order in which they arose.
-    package internal(set) var notes: [String] = []
+    package internal(set) var findings: [StartupNote] = []
+    package var notes: [String] { findings.map(\.text) }
     /// Transactions replayed from the logs.
     package internal(set) var replayed = 0
     /// The time to read the snapshot and the logs, in milliseconds.
@@ -114,7 +115,7 @@ package struct Recovery: Sendable {
         {
             note += "; what was replaced is kept for a while, see \(replaced.inspection)"
         }
-        notes.append(note)
+        findings.notice(note)
     }
 
     /// A dry run of `recover`: returns the same tree, and lists the `repairs` without changing any
@@ -181,7 +182,7 @@ package struct Recovery: Sendable {
     private mutating func finish(_ tree: inout DataTree) {
         if !settings.keepsOrphans { removeOrphans(from: &tree) }
         tree.recountQuotas()
-        notes.append(contentsOf: digests.notes)
+        for note in digests.notes { findings.warning(note) }
     }
 
     // MARK: Snapshots
@@ -191,18 +192,28 @@ package struct Recovery: Sendable {
         _ files: borrowing Files, _ logFiles: borrowing Files
     ) throws(StorageError) {
         if files.directory == logFiles.directory { return }
-        if let snapshot = SnapshotFile.sorted(try logFiles.list()).first {
+        try Self.checkPlaces(
+            of: files.list().map(\.name), in: files.directory, and: logFiles.list().map(\.name),
+            in: logFiles.directory)
+    }
+
+    /// Checks the names of the files in two separate directories.
+    package static func checkPlaces(
+        of names: [String], in directory: String, and logNames: [String], in logDirectory: String
+    ) throws(StorageError) {
+        let entry = { (name: String) in FileEntry(name: name, size: 0) }
+        if let snapshot = SnapshotFile.sorted(logNames.map(entry)).first {
             throw StorageError(
                 .misplaced,
-                "\(logFiles.directory)/\(snapshot.name) is a snapshot in the log directory; move "
-                    + "it to \(files.directory), or check dataDir and dataLogDir",
+                "\(logDirectory)/\(snapshot.name) is a snapshot in the log directory; move "
+                    + "it to \(directory), or check dataDir and dataLogDir",
                 file: snapshot.name)
         }
-        if let log = LogFile.sorted(try files.list()).first {
+        if let log = LogFile.sorted(names.map(entry)).first {
             throw StorageError(
                 .misplaced,
-                "\(files.directory)/\(log.name) is a log in the snapshot directory; move it to "
-                    + "\(logFiles.directory), or check dataDir and dataLogDir", file: log.name)
+                "\(directory)/\(log.name) is a log in the snapshot directory; move it to "
+                    + "\(logDirectory), or check dataDir and dataLogDir", file: log.name)
         }
     }
 
@@ -226,7 +237,7 @@ package struct Recovery: Sendable {
             if entry.name == marker { try files.remove(entry.name) }
             guard entry.name.hasPrefix(prefix) else { continue }
             try files.remove(entry.name)
-            notes.append("removed the unfinished snapshot \(entry.name)")
+            findings.notice("removed the unfinished snapshot \(entry.name)")
         }
     }
 
@@ -242,7 +253,7 @@ package struct Recovery: Sendable {
                 session: session, cxid: 0, zxid: tree.lastProcessedZxid, time: 0,
                 type: .closeSession)
             tree.apply(header, .closeSession(ephemerals: nil))
-            notes.append("removed the ephemeral nodes of session \(session), which is not open")
+            findings.notice("removed the ephemeral nodes of session \(session), which is not open")
         }
     }
 }

@@ -44,7 +44,7 @@ package struct MemberStartup: Sendable {
     /// The pending repair; nil unless the files are damaged.
     package private(set) var repair: Repair?
     /// Messages for the operator, in addition to `recovery.notes`.
-    package private(set) var notes: [String] = []
+    package private(set) var notes: [StartupNote] = []
     /// Whether this member's data has diverged from its ensemble while it ran alone, so that it
     /// must start a new history.
     private var beginsHistory = false
@@ -82,7 +82,7 @@ package struct MemberStartup: Sendable {
         }
         try ReplacedFiles.replaceAll(&files, logs: &logFiles)
         self = MemberStartup(settings)
-        notes.append(
+        notes.notice(
             "a standalone server has left sessions here, but no nodes; joining as a new member")
         return try recover(snapshots: &files, logs: &logFiles)
     }
@@ -164,7 +164,7 @@ package struct MemberStartup: Sendable {
                     after: summary, nonce: nonce)
             }
             beginsHistory = true
-            notes.append(
+            notes.warning(
                 "a standalone server has written to this data, so it is no longer its former ensemble's history"
             )
         } else if stored?.latest.voters.count ?? 0 > 1,
@@ -173,7 +173,7 @@ package struct MemberStartup: Sendable {
             })
         {
             beginsHistory = true
-            notes.append(
+            notes.notice(
                 "as the only voter, this member begins a new history; other members can join it only without their data"
             )
         }
@@ -188,7 +188,7 @@ package struct MemberStartup: Sendable {
         // Without its lineage file, a member cannot detect that the end of its log was lost.
         let lacksLineage = hasPeers && recovered.summary == nil && recovered.history != nil
         if lacksLineage {
-            notes.append("the file lineage is missing or corrupt, so this member is recovering")
+            notes.warning("the file lineage is missing or corrupt, so this member is recovering")
         }
         if try files.contains(RecoveringFile.name) || isEmpty || lacksLineage {
             let hasSeenData = try RecoveringFile.saysEnsembleExists(in: files)
@@ -196,7 +196,7 @@ package struct MemberStartup: Sendable {
         }
         let isSuspect = hasPeers && !recovery.digests.notes.isEmpty
         if try files.contains(TornBatch.marker) || recovery.hasTornBatch {
-            notes.append(
+            notes.notice(
                 "the log's last batch was torn, so this member defers to voters that still have it")
             return isSuspect ? .recovering(hadData: true) : .torn
         }
@@ -216,16 +216,16 @@ package struct MemberStartup: Sendable {
         } else if let voters = ServerListFile.leaderVoters.load(in: files) {
             recovered.leaderVoters = voters
         } else {
-            notes.append("ignoring the corrupt file \(ServerListFile.leaderVoters.name)")
+            notes.warning("ignoring the corrupt file \(ServerListFile.leaderVoters.name)")
         }
         guard let lost = ServerListFile.lostVoters.valid(in: recovered.currentEpoch).load(in: files)
         else {
-            return notes.append(
+            return notes.warning(
                 "ignoring the expired or corrupt file \(ServerListFile.lostVoters.name); delete it")
         }
         recovered.lostVoters = lost
         if lost.isEmpty { return }
-        notes.append(
+        notes.notice(
             "an operator has accepted the loss of these servers' data, so the next election does not wait for them: "
                 + lost.map(\.description).joined(separator: ", "))
     }
@@ -243,7 +243,7 @@ package struct MemberStartup: Sendable {
         recovered.acceptedEpoch = repair.acceptedEpoch
         recovered.history = repair.known.history
         recovered.condition = .damaged(known: repair.known)
-        notes.append(
+        notes.warning(
             "the data is corrupt: \(error.finding). This member will repair itself from a leader that has "
                 + "everything up to \(repair.known.committed), and keeps its files. If dataDir or dataLogDir is "
                 + "wrong or not mounted, correct that and restart")
@@ -261,12 +261,12 @@ package struct MemberStartup: Sendable {
         _ stored: StoredMembership?, in files: borrowing Files
     ) throws(StorageError) {
         if recovered.history == nil, try files.contains(HistoryFile.name) {
-            notes.append(
+            notes.warning(
                 "ignoring the corrupt file \(HistoryFile.name); this member will take its leader's history id"
             )
         }
         if stored == nil, try files.contains(StoredMembership.name) {
-            notes.append(
+            notes.warning(
                 "ignoring the corrupt file \(StoredMembership.name); check that the members in use are the "
                     + "current ones, then delete it")
         }
@@ -291,7 +291,7 @@ package struct MemberStartup: Sendable {
     ) throws(StorageError) {
         let former = formerMembers(stored, hasData: hasData)
         if let former, stored == nil {
-            notes.append(
+            notes.notice(
                 "zoo.cfg predates the members in the file \(FormerMembers.name); using those: "
                     + former.committed.members.map(\.id.description).joined(separator: ", "))
         }

@@ -9,11 +9,15 @@ package enum StandaloneInterlude {
 
     /// To be called before a standalone server writes.
     package static func begin<Files: FileSystem & ~Copyable>(
-        after last: Zxid, in files: inout Files, _ notes: inout [String]
+        after last: Zxid, in files: inout Files, _ notes: inout [StartupNote]
     ) throws(StorageError) {
         guard try files.contains(EpochFiles.member) else { return }
         if try !files.contains(name) { try files.replace(name, with: last.hexadecimal) }
-        notes.append(
+        // A restore writes a member's files, in case the data is for one. Only a member that has run adds its membership.
+        if try files.contains(HistoryFile.name), try !files.contains(StoredMembership.name) {
+            return
+        }
+        notes.warning(
             "running standalone on the data of an ensemble's member; after any write it can rejoin only without its data"
         )
     }

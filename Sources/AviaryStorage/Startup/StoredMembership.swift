@@ -82,7 +82,7 @@ extension StoredMembership {
     ///   - committed: the last zxid known to be committed.
     package static func resolve(
         listed: StoredMembership, stored: StoredMembership?, logged: EnsembleConfiguration?,
-        committed: Zxid, discarding discarded: String?, notes: inout [String]
+        committed: Zxid, discarding discarded: String?, notes: inout [StartupNote]
     ) -> StoredMembership {
         var found = stored ?? listed
         if let logged, logged.version.counter > 0, logged.version > found.latest.version {
@@ -108,7 +108,7 @@ extension StoredMembership {
             && listed.addresses.isDisjoint(with: found.addresses)
         let isDiscarded = isLater && found.isDiscarded(by: discarded)
         if let discarded {
-            notes.append(
+            notes.warning(
                 isDiscarded
                     ? "discarded the stored members; using those in zoo.cfg. Remove discardMembership now"
                     : "discardMembership=\(discarded) names no stored version, and has no effect")
@@ -117,7 +117,7 @@ extension StoredMembership {
             if !isCopy, !isDiscarded, listed.committed.voters.count == 1,
                 found.committed.voters.count > 1
             {
-                notes.append(
+                notes.warning(
                     "zoo.cfg makes this the only voter, but its data is from an ensemble of \(found.committed.voters.count); if the others still run, there are two leaders"
                 )
             }
@@ -126,11 +126,11 @@ extension StoredMembership {
             return found
         }
         if isCopy {
-            notes.append(
+            notes.notice(
                 "the data is from an ensemble at other addresses; using the members in zoo.cfg")
             return listed
         }
-        notes.append(
+        notes.notice(
             "zoo.cfg predates membership version \(version.hexadecimal); using the members stored with the data: "
                 + found.latest.members.map(\.id.description).joined(separator: ", "))
         return found

@@ -94,6 +94,25 @@ package enum Files {
         try Errno.check { unsafe access(exists(path) ? path : directory, W_OK) }
     }
 
+    /// Throws what reading, or also writing, an existing path would.
+    package static func checkAccess(to path: String, forWriting: Bool = false) throws(Errno) {
+        let rights = R_OK | (forWriting ? W_OK : 0) | (FileKind(path) == .directory ? X_OK : 0)
+        try Errno.check { unsafe access(path, rights) }
+    }
+
+    /// Creates a file in the directory, writes to it, and discards it. Where the file system allows, it
+    /// has no name, so that a program that is copying the directory sees no change.
+    package static func probe(directory: String) throws(Errno) {
+        var file = Descriptor(rawValue: unsafe aviary_open_unnamed(directory))
+        if file.rawValue < 0 {
+            let path = "\(directory)/.probe"
+            file = try Descriptor.open(path, .overwrite)
+            unsafe unlink(path)
+        }
+        defer { file.close() }
+        try file.write([0])
+    }
+
     package static func makeDirectory(_ path: String, mode: UInt32) throws(Errno) {
         try Errno.check { unsafe mkdir(path, mode) }
     }

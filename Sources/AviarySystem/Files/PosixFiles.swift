@@ -281,6 +281,6 @@ extension StorageError {
         let reason = Errno(code).description
         self.init(
             .failed, "\(what): \(reason); \(remedy)", file: file == "" ? nil : file, cause: reason,
-            isOutOfSpace: code == ENOSPC || code == EDQUOT)
+            isOutOfSpace: code == ENOSPC || code == EDQUOT, isDenied: code == EACCES)
     }
 }

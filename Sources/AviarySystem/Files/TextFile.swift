@@ -6,6 +6,8 @@ package struct TextFileError: Error {
     package var reason: String
     /// There is no such file.
     package var isMissing = false
+    /// This user may not read it.
+    package var isDenied = false
 }
 
 package typealias TextFileReader = (String) throws(TextFileError) -> String
@@ -45,7 +47,8 @@ package func readTextFile(
             if error == .fileTooLarge {
                 "is longer than \(limit) bytes; is it the right file?"
             } else { "cannot be \(FileKind(path) == .directory ? "read" : "opened"): \(error)" }
-        throw TextFileError(reason: reason, isMissing: error == .notFound)
+        throw TextFileError(
+            reason: reason, isMissing: error == .notFound, isDenied: error == .permissionDenied)
     }
     let content = bytes[...].withoutByteOrderMark
     if let text = String(validating: content, as: UTF8.self) { return text }

@@ -4,6 +4,8 @@ import Glibc
 package enum OwnProcess {
     package static var id: Int { Int(getpid()) }
 
+    package static var userID: UInt32 { geteuid() }
+
     package static func exit(_ status: CInt) -> Never { Glibc.exit(status) }
 
     /// The number of open file descriptors, excluding the descriptor used for counting.

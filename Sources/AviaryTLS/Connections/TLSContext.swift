@@ -23,6 +23,7 @@ package final class TLSContext: Sendable {
     let roles: Set<TLSRole>
     private let material: Mutex<Material>
     private let connections = OpenConnections()
+    package let clientExpiries = ClientExpiries()
 
     /// How long to wait for the peer's close_notify.
     private static let closingLimit = TimeAmount.seconds(1)

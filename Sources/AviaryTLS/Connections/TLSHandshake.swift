@@ -6,7 +6,7 @@ import NIOTLS
 package struct TLSPeer: Sendable {
     /// The certificate's subject, in the form used in ACLs.
     package let name: String
-    private let certificate: TLSCertificate
+    let certificate: TLSCertificate
     fileprivate let chain: [TLSCertificate]
     private let isPinned: Bool
     /// Whether the certificate was accepted only by `TLSExpectation.guests`.

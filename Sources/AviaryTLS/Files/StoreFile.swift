@@ -80,7 +80,8 @@ enum FileBytes {
     ) throws(TLSFileError) -> [UInt8] {
         let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
-            throw TLSFileError(path, "cannot be opened: \(lastError)")
+            let isDenied = errno == EACCES
+            throw TLSFileError(path, "cannot be opened: \(lastError)", isDenied: isDenied)
         }
         defer { close(descriptor) }
         var bytes: [UInt8] = []

@@ -33,7 +33,7 @@ package struct CertificateFacts: Sendable, Hashable {
         issuer = certificate.shownIssuer
         hosts = certificate.hosts
         lastDay = certificate.notValidAfter.day
-        daysLeft = Int((certificate.notValidAfter.timeIntervalSinceNow / 86_400).rounded(.down))
+        daysLeft = certificate.notValidAfter.daysLeft
         roles = TLSRole.allCases.filter(certificate.allows)
     }
 }
@@ -44,6 +44,9 @@ extension [String] {
 }
 
 extension Date {
+    /// Whole days from now; negative for a date in the past.
+    var daysLeft: Int { Int((timeIntervalSinceNow / 86_400).rounded(.down)) }
+
     /// The date in UTC, as in 2027-03-01.
     var day: String { formatted(.iso8601.year().month().day()) }
 }

@@ -64,7 +64,7 @@ struct ChartPrepareCommand: AsyncParsableCommand {
         let id = "\(pods.members[0].id)"
         let (_, warnings) = try ZooCfg.parse(text, file: "config") { _ in id }
         // A server would only warn about a misspelled key, so treat that warning as an error here.
-        if let warning = warnings.first(where: { $0.message.hasPrefix("is not a key") }) {
+        if let warning = warnings.first(where: \.isUnknownKey) {
             throw ContainerError(warning.description)
         }
     }

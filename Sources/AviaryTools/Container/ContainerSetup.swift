@@ -78,7 +78,8 @@ package struct ContainerSetup: ParsableArguments {
             &variables, dataDir: paths.dataDir, logDir: paths.logDir,
             members: try pods.map(PodVolume(paths).memberSettings), jaasFile: jaasFile)
         for name in try variables.unsupported() {
-            writeToStandardError("aviary: \(name) is not supported, and is ignored\n")
+            let hint = name == "ZOO_LOG4J_PROP" ? "; set the level with ZOO_LOG_LEVEL" : ""
+            writeToStandardError("aviary: \(name) is not supported, and is ignored\(hint)\n")
         }
         for warning in variables.warnings { writeToStandardError("aviary: \(warning)\n") }
         let text = isKept ? try FileText.read(config) ?? "" : settings.text

@@ -60,6 +60,10 @@ struct Examination: Sendable {
     private func visit(_ endpoint: MemberLocator.Endpoint) async -> Visit {
         let status = await probe.status(of: endpoint)
         var visit = Visit(facts: await probe.addingWaitReason(to: status, at: endpoint))
+        // Only Aviary's servers answer `wait`.
+        if visit.facts.now.isWithoutQuorum, !visit.facts.now.failedWords.contains("wait") {
+            await probe.askLocalFacts(endpoint, into: &visit.facts.now)
+        }
         guard visit.facts.now.mode != nil else { return visit }
         // Open no session if that would send credentials meant for TLS in plaintext, or if the
         // server's log is stalled, since it then cannot create sessions.
@@ -97,7 +101,8 @@ struct Examination: Sendable {
     private func visitWithOtherPorts(_ endpoint: MemberLocator.Endpoint) async -> Visit {
         var visit = await visit(endpoint)
         let (host, sample) = (endpoint.host, visit.facts.now)
-        if sample.values?["slow_requests_total"] != nil,
+        if sample.diskProblem != nil { await probe.ask(["wait"], endpoint, into: &visit.facts.now) }
+        if sample.mode != nil, sample.values?["slow_requests_total"] != nil,
             case .report(let report) = await probe.load(
                 of: endpoint, seconds: LoadQuery.defaultSeconds)
         {

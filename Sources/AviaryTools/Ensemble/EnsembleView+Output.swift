@@ -10,6 +10,11 @@ extension EnsembleView {
         "clients see different trees; back up both, stop the servers that have the wrong one, and run "
         + "`aviary data set-aside` on each before it starts again"
 
+    /// Such a voter serves, but would drop out in the election after a failure.
+    private var hasUnwritableVoter: Bool {
+        configuration.voters.contains { self[$0].state == .inSync && self[$0].diskProblem != nil }
+    }
+
     func print(to output: Output) {
         var table = TextTable([
             ("ID", .right), ("ROLE", .left), ("STATE", .left), ("ZXID", .left), ("PEERS", .left),
@@ -25,6 +30,9 @@ extension EnsembleView {
         for line in table.lines(emphasize: output.bold) { output.line(line) }
         for id in configuration.ids {
             if let waiting = self[id].waiting { output.line("server \(id): \(waiting)") }
+            if let problem = self[id].diskProblem {
+                output.line(output.bad("server \(id) \(problem)"))
+            }
         }
         let learners = configuration.ids.filter { $0 != leader && self[$0].state == .inSync }
         if !learners.isEmpty,
@@ -43,6 +51,10 @@ extension EnsembleView {
             output.line(
                 "\(voters.count) voters; the state of server \(unknown.listed) is unknown: name "
                     + "each member's client address in --server")
+        } else if spareVoters > 0, hasUnwritableVoter {
+            output.line(
+                output.bad(
+                    "\(voters.count) voters; restart none until their directories are writable"))
         } else {
             let failures =
                 spareVoters < 0
@@ -55,7 +67,7 @@ extension EnsembleView {
         json.beginObject()
         json.add("version", hexadecimal: UInt64(bitPattern: configuration.version.rawValue))
         json.add("voters", configuration.voters.count)
-        json.add("mayFail", max(0, spareVoters))
+        json.add("mayFail", hasUnwritableVoter ? 0 : max(0, spareVoters))
         json.add("split", split != nil)
         json.beginArray("members")
         for member in configuration.members {
@@ -70,6 +82,7 @@ extension EnsembleView {
                 json.add("zxid", hexadecimal: UInt64(bitPattern: zxid.rawValue))
             }
             if let waiting = status.waiting { json.add("waiting", waiting) }
+            if let problem = status.diskProblem { json.add("diskProblem", problem) }
             if let time = status.roundTripMilliseconds { json.add("roundTripMilliseconds", time) }
             json.add("peers", member.peersText)
             json.add("clients", member.clientsText)

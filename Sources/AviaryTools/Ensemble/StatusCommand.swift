@@ -165,7 +165,7 @@ extension MemberFacts {
     /// reads and writes.
     var reasonNotServing: String? {
         if let problem = reach.problem { return problem }
-        if !now.isLogWritable { return "cannot write its log: the disk is full or hung" }
+        if !now.isLogWritable { return now.diskProblem }
         if now.mode == nil { return "has no quorum, or is still starting" }
         return now.mode == .readOnly ? "has no quorum, and is read-only" : nil
     }

@@ -67,6 +67,7 @@ package struct ApacheMigration: ParsableArguments {
             if let configuration = try plan.validate(check: check) {
                 if let profile { plan.reportContradictions(configuration, profile) }
                 plan.noteDifferences(of: configuration)
+                plan.noteDifferences(from: profile?.facts.release)
                 let rootACL = plan.checkData(of: configuration, live: profile?.finalFacts)
                 plan.closeAdminPort(of: configuration, rootACL: rootACL)
                 plan.checkDirectories(

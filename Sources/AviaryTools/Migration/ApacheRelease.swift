@@ -48,6 +48,8 @@ struct ApacheRelease {
         text.split(separator: ".").compactMap { Int($0) }.lexicographicallyPrecedes(release)
     }
 
+    var checksACLForExists: Bool { !isBefore(isBefore([3, 9]) ? [3, 8, 4] : [3, 9, 2]) }
+
     func predates(_ key: String) -> Bool {
         Self.additions.contains { isBefore($0.release) && $0.keys.contains(where: key.hasPrefix) }
     }

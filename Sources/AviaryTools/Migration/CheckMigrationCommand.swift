@@ -56,10 +56,14 @@ struct CheckMigrationCommand: AsyncParsableCommand {
                 table.add([row.name, row.apache, row.result])
             }
             for line in table.lines(emphasize: output.bold) { output.line(line) }
-            if !skipped.isEmpty {
+            let older = skipped.filter { $0 != ServerProfile.rootZxid }
+            if !older.isEmpty {
                 output.line(
-                    "Not compared, because the record is from 0.5.0: \(skipped.joined(separator: ", "))"
+                    "Not compared, because the record is from 0.5.0: \(older.joined(separator: ", "))"
                 )
+            }
+            if older != skipped {
+                output.line("Not compared, because no login may read /: \(ServerProfile.rootZxid)")
             }
         }
         try output.finish()
@@ -87,7 +91,11 @@ struct CheckMigrationCommand: AsyncParsableCommand {
         guard profile.isAviary else { throw UsageError("Apache's server is still running") }
         let current = profile.values.merging(profile.facts.values) { $1 }
         let requestLimits = apache.keys.filter { $0.hasPrefix("limit.request-of-") }.sorted()
-        let skipped = requestLimits + ServerFacts.comparedNames.filter { apache[$0] == nil }
+        let refused = [ServerProfile.rootZxid].filter {
+            [apache[$0], current[$0]].contains(ServerProfile.refused)
+        }
+        let skipped =
+            requestLimits + ServerFacts.comparedNames.filter { apache[$0] == nil } + refused
         let compared = apache.filter { $0.key != "server.version" && !skipped.contains($0.key) }
         let rows = compared.sorted(by: <).map { name, recorded in
             let value = current[name] ?? ServerProfile.unknown

@@ -41,6 +41,16 @@ extension MigrationPlan {
         }
     }
 
+    /// - Parameter release: nil if it is unknown.
+    mutating func noteDifferences(from release: ApacheRelease?) {
+        if release?.checksACLForExists == true { return }
+        report.add(
+            .differs, "exists",
+            "needs READ on the node, as in Apache since 3.8.4 and 3.9.2. Clients that check each parent, such as "
+                + "Curator's creatingParentsIfNeeded, get NoAuth below a node that they may not read; grant them READ there first"
+        )
+    }
+
     /// Apache's admin port has no console, so a site may have opened it to hosts that are not clients.
     ///
     /// - Parameter rootACL: nil if it is unknown.
@@ -109,7 +119,7 @@ extension MigrationPlan {
             return tree.acl(of: .root)
         } catch {
             // A saved command line may be from another machine.
-            if live != nil || error.finding.contains(Errno.permissionDenied.description) {
+            if live != nil || error.isDenied {
                 report.add(
                     .errors, "the data",
                     "\(error.finding); check that zoo.cfg names Apache's directories and that you may read them, or run: aviary data verify \(configuration.dataArguments)"

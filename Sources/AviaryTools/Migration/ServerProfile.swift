@@ -138,14 +138,13 @@ struct ServerProfile {
         do {
             let found = try await ZooKeeper.withSession("\(host)", configuration: client) { zk in
                 var found = [name: try await Self.rights(zk)]
-                if let root = try? await zk.exists("/") {
-                    found[Self.rootZxid] = "0x" + String(max(0, root.pzxid.rawValue), radix: 16)
-                }
+                found[Self.rootZxid] = await Self.readRootZxid(zk)
                 guard triesLimits else { return found }
                 found["limit.maxSessionTimeout"] = "\(Int(zk.negotiatedTimeout / .milliseconds(1)))"
                 return found
             }
-            values.merge(found) { $1 }
+            // Another login may have been allowed to read the root.
+            values.merge(found) { $1 == Self.refused ? $0 : $1 }
         } catch {
             // Any other error says nothing about the login, and must not match a refusal.
             switch (error as? ClientError)?.code {
@@ -153,6 +152,16 @@ struct ServerProfile {
                 values[name] = Self.refused
             default: values[name] = Self.unknown
             }
+        }
+    }
+
+    private static func readRootZxid(_ zk: ZooKeeper) async -> String? {
+        do {
+            return try await zk.exists("/").map {
+                "0x" + String(max(0, $0.pzxid.rawValue), radix: 16)
+            }
+        } catch {
+            return error.refusal == .noAuth ? refused : nil
         }
     }
 

@@ -53,13 +53,15 @@ struct EnsembleSurvey: Sendable {
         EnsembleView(members, servers: servers.map(\.facts), unresponsive: unresponsive)
     }
 
-    /// A copy of this survey, with the reason why each leaderless server is still waiting.
+    /// A copy of this survey, with the answer to `wait` of each server that is leaderless or runs Aviary.
     func addingWaitReasons(_ probe: ServerProbe) async -> EnsembleSurvey {
         var survey = self
         survey.servers = await servers.concurrentMap {
-            Server(
-                endpoint: $0.endpoint,
-                facts: await probe.addingWaitReason(to: $0.facts, at: $0.endpoint))
+            var server = $0
+            if server.facts.now.isLeaderless || server.facts.now.version?.isAviary == true {
+                await probe.ask(["wait"], server.endpoint, into: &server.facts.now)
+            }
+            return server
         }
         return survey
     }

@@ -80,14 +80,26 @@ struct ServerProbe: Sendable {
         return EnsembleSurvey.Server(endpoint: endpoint, facts: facts)
     }
 
-    /// Adds the reason why a leaderless server is waiting, from the four letter word `wait`.
+    /// Adds the reason why a leaderless server is waiting, or a log cannot be written, from the four letter word `wait`.
     /// Apache's servers log that word as an error, so do not use this for polling.
     func addingWaitReason(to facts: MemberFacts, at endpoint: MemberLocator.Endpoint) async
         -> MemberFacts
     {
         var facts = facts
-        if facts.now.isLeaderless { await ask(["wait"], endpoint, into: &facts.now) }
+        if facts.now.isLeaderless || !facts.now.isLogWritable {
+            await ask(["wait"], endpoint, into: &facts.now)
+        }
         return facts
+    }
+
+    /// Asks an Aviary server without a quorum about itself.
+    func askLocalFacts(_ endpoint: MemberLocator.Endpoint, into sample: inout MemberSample) async {
+        for word in OwnWord.localWords {
+            guard let answer = await diagnosis(word, endpoint, triesAnonymously: true),
+                !answer.isEmpty
+            else { continue }
+            sample.take(answer, to: word)
+        }
     }
 
     func ask(
@@ -114,18 +126,24 @@ struct ServerProbe: Sendable {
         guard let answer, MemberSample.isRefusal(answer), sample.version?.isAviary == true,
             OwnWord.diagnosticWords.contains(word)
         else { return answer }
-        var second: String?
-        if bypassesWhitelist, hasLogin || isEncrypted {
-            second = try? await words(for: endpoint).answer(
-                to: .diagnosis, inner: word, at: endpoint.host
-            ).text
-        }
-        if second == nil, endpoint.host.isSocket || HostAddresses.isLoopback(endpoint.host.name) {
-            second = await fourLetterProbe(endpoint).ask(OwnWord.diagnosis.rawValue + word)
-        }
+        let isLocal = endpoint.host.isSocket || HostAddresses.isLoopback(endpoint.host.name)
+        let second = await diagnosis(word, endpoint, triesAnonymously: isLocal)
         // Releases without `diag` close the connection. For others, an empty `hash` is an answer.
         let mayBeEmpty = word == "hash" && sample.settings != nil
         return second.flatMap { $0.isEmpty && !mayBeEmpty ? nil : $0 } ?? answer
+    }
+
+    private func diagnosis(
+        _ word: String, _ endpoint: MemberLocator.Endpoint, triesAnonymously: Bool
+    ) async -> String? {
+        if bypassesWhitelist, hasLogin || isEncrypted,
+            let answer = try? await words(for: endpoint).answer(
+                to: .diagnosis, inner: word, at: endpoint.host)
+        {
+            return answer.text
+        }
+        guard triesAnonymously else { return nil }
+        return await fourLetterProbe(endpoint).ask(OwnWord.diagnosis.rawValue + word)
     }
 
     /// Credentials that are meant for TLS are not sent in plaintext.

@@ -4,7 +4,7 @@ import {fill, h} from '/console/dom.js';
 import {bytes, count, duration, visible} from '/console/format.js';
 
 const chartSeconds = 120;
-const states = {'in-sync': 'in sync', 'log-not-writable': 'disk full or hung', looking: 'not in the quorum',
+const states = {'in-sync': 'in sync', 'log-not-writable': 'log not writable', looking: 'not in the quorum',
     'other-leader': 'under another leader', down: 'down', unknown: 'unknown'};
 
 let rates = [];
@@ -25,7 +25,7 @@ const servers = (members) => `${members.length > 1 ? 'servers' : 'server'} ${mem
 
 /** One sentence on how things are, and how urgent that is. */
 function headline(state, {members, quorum, mayFail}) {
-    if (!state.logWritable) return ['This server cannot write its log: the disk is full or hung.', 'bad'];
+    if (!state.logWritable) return [`This server cannot write its log: ${state.logError}.`, 'bad'];
     if (members.length === 0) {
         return state.serves ? ['Standalone server, serving clients.', ''] : ['Not serving clients.', 'bad'];
     }

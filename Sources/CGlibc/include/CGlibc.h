@@ -17,6 +17,9 @@ void aviary_malloc_trim(void);
 /// posix_fallocate would, where the file system refuses, read and write a byte of each block instead.
 int aviary_fallocate(int descriptor, long long offset, long long count);
 
+/// open(2) with O_TMPFILE: creates a file without a name. Returns its descriptor, or -1 and sets errno.
+int aviary_open_unnamed(const char *directory);
+
 /// What stat(2) says of a file. Swift finds the members of `struct stat` in whichever library has included it
 /// first, and that changes with the libraries.
 struct aviary_file {

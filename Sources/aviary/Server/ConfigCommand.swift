@@ -39,10 +39,15 @@ struct CheckConfigCommand: ParsableCommand {
         discussion: """
             Prints warnings, then the effective settings. The members are those that the server \
             would use, which after a reconfiguration are stored with its data. Nothing is started and \
-            nothing is written. Exit status: 0 if a server would start with the file, 1 if it \
-            would start with warnings, 2 if it would not. Some warnings about keys that \
-            have no effect leave the status at 0. So do advice on certificates, and files that you \
-            may not read, which are named as not checked.
+            nothing is written, so a server may be running. It neither loads the data nor finds ports \
+            that another program holds.
+
+            Run it as the server's user. If dataDir belongs to another user than you or root, \
+            permissions are named as not checked.
+
+            Exit status: 0 nothing was found that stops a server; 1 it would start with warnings; 2 it \
+            would not start. Advice leaves the status at 0: on missing directories, other machines' \
+            addresses, certificates, and some keys that have no effect.
             """)
 
     @OptionGroup var source: ConfigurationSource
@@ -56,37 +61,50 @@ struct CheckConfigCommand: ParsableCommand {
         do throws(ConfigurationError) {
             (configuration, warnings) = try source.read()
         } catch {
-            throw unusable(error.description)
+            throw unusable([error.description])
         }
-        let file = source.zooCfg ?? "default settings"
-        let findings = StartupInputs.check(&configuration)
-        warnings += findings.warnings
-        for failure in findings.failures {
-            // The server may run as another user.
-            guard failure.message.contains(Errno.permissionDenied.description) else {
-                throw unusable(failure.message)
-            }
-            warnings.append(
-                .init(
-                    adviceOn: "NOT CHECKED:", in: file,
-                    "\(failure.message). Run this as the server's user"))
-        }
-        let failed = findings.failures.map(\.message)
-        for problem in EncryptionReview(configuration).problems where !failed.contains(problem) {
-            warnings.append(.init(adviceOn: "certificates:", in: file, problem))
-        }
+        warnings += try checkStartup(&configuration)
         json ? printJSON(configuration, warnings) : printText(configuration, warnings)
         if warnings.contains(where: { !$0.isNote && !$0.isAdvisory }) { throw ExitCode(1) }
     }
 
-    private func unusable(_ reason: String) -> ExitCode {
+    /// - Returns: the warnings, unless a server would not start.
+    private func checkStartup(_ configuration: inout ServerConfiguration) throws
+        -> [ConfigurationWarning]
+    {
+        var findings = StartupInputs.check(&configuration)
+        let directories = DirectoryCheck(configuration)
+        directories.run(into: &findings)
+        PortCheck(configuration).run(into: &findings)
+        let owner = directories.otherOwner
+        var messages: Set<String> = []
+        let failures = findings.failures.filter { messages.insert($0.message).inserted }
+        let certain = failures.filter { !$0.isDenied || owner == nil }
+        if !certain.isEmpty { throw unusable(certain.map(\.message)) }
+        if let owner {
+            let permissions = "the permissions of user \(owner), who owns dataDir"
+            for subject in failures.isEmpty ? [permissions] : failures.map(\.message) {
+                findings.advise(
+                    on: "NOT CHECKED:", of: configuration,
+                    "\(subject). Run this as the server's user")
+            }
+        }
+        messages.formUnion(findings.warnings.map(\.message))
+        for problem in EncryptionReview(configuration).problems where !messages.contains(problem) {
+            findings.advise(on: "certificates:", of: configuration, problem)
+        }
+        return findings.warnings
+    }
+
+    private func unusable(_ reasons: [String]) -> ExitCode {
         if json {
             print { writer in
                 writer.add("usable", false)
-                writer.add("error", reason)
+                writer.add("error", reasons[0])
+                writer.add("errors", reasons)
             }
         } else {
-            writeToStandardError("aviary: \(reason)\n")
+            for reason in reasons { writeToStandardError("aviary: \(reason)\n") }
         }
         return ExitCode(2)
     }
@@ -100,6 +118,10 @@ struct CheckConfigCommand: ParsableCommand {
         for (key, value) in configuration.changedSettings {
             writeToStandardOutput("\(key)=\(value)\n")
         }
+        // Nearly every small site has this one, so it stays out of the warnings that scripts read.
+        if let advice = configuration.plaintextWarning {
+            writeToStandardError("aviary: \(advice)\n")
+        }
     }
 
     private func printJSON(
@@ -109,6 +131,7 @@ struct CheckConfigCommand: ParsableCommand {
             writer.add("usable", true)
             writer.add("summary", configuration.summary)
             writer.add("warnings", warnings.map(\.description))
+            if let advice = configuration.plaintextWarning { writer.add("plaintext", advice) }
             writer.add("settings", configuration.changedSettings.map { "\($0.key)=\($0.value)" })
         }
     }

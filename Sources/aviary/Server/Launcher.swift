@@ -101,8 +101,8 @@ private struct ServerService {
     let started: @Sendable (String) -> Void
 
     func run(until signals: UnixSignalsSequence) async throws(LaunchError) {
-        // The server's fatal errors. A stop signal finishes the stream.
-        let (failures, failed) = AsyncStream.makeStream(of: LaunchError.self)
+        // The server's fatal errors, and nil for each request to stop.
+        let (failures, failed) = AsyncStream.makeStream(of: LaunchError?.self)
         let start = PodReadiness.source.withValue(agent.map(Self.readiness)) {
             Task { () -> Result<Server, LaunchError> in
                 do throws(LaunchError) {
@@ -119,7 +119,7 @@ private struct ServerService {
         let stop: @Sendable () -> Void = {
             running.countStopRequest()
             start.cancel()
-            failed.finish()
+            failed.yield(nil)
         }
         let listener = Task { await listen(to: signals, stop) }
         defer { listener.cancel() }
@@ -145,13 +145,25 @@ private struct ServerService {
         // The readiness notification does not wait for a quorum: the first member of an ensemble
         // has to start without one.
         notify("READY=1")
-        for await failure in failures {
+        var events = failures.makeAsyncIterator()
+        if case let failure?? = await events.next() {
             await server.stop()
             throw failure
         }
+        pod.cancel()
+        await drainAndStop(server)
+        failed.finish()
+        while let event = await events.next() {
+            guard let failure = event else { continue }
+            logger.error(
+                "the server failed while stopping", metadata: ["error": "\(failure.message)"])
+            throw failure
+        }
+    }
+
+    private func drainAndStop(_ server: Server) async {
         logger.info("stopping")
         notify("STOPPING=1")
-        pod.cancel()
         await server.drain { running.stopRequests > 1 }
         await server.stop()
     }

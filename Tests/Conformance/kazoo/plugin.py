@@ -9,7 +9,7 @@ import pytest
 import servers
 from harness import realm
 
-sys.modules['kazoo.testing.common'] = servers
+servers.install()
 
 LONGEST_TEST_SECONDS = 30
 RESULTS = open(os.environ.get('KAZOO_RESULTS', os.devnull), 'w', buffering=1)

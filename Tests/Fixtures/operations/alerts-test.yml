@@ -22,7 +22,8 @@ tests:
       - {series: 'fsynctime_count{job="zookeeper", instance="zk3"}', values: '0+60x120'}
       - {series: 'digest_mismatches_count{job="zookeeper", instance="zk1"}', values: '0x60 3x60'}
       - {series: 'outstanding_requests{job="zookeeper", instance="zk3"}', values: '20x120'}
-      - {series: 'avg_latency{job="zookeeper", instance="zk3"}', values: '2x120'}
+      - {series: 'updatelatency_sum{job="zookeeper", instance="zk3"}', values: '9000000+120x120'}
+      - {series: 'updatelatency_count{job="zookeeper", instance="zk3"}', values: '9000+60x120'}
       - {series: 'connection_rejected{job="zookeeper", instance="zk3"}', values: '7x120'}
       - {series: 'max_client_response_size{job="zookeeper", instance="zk3"}', values: '20000x120'}
       - {series: 'open_file_descriptor_count{job="zookeeper", instance="zk3"}', values: '90x120'}
@@ -150,7 +151,8 @@ tests:
       - {series: 'fsynctime_sum{job="zookeeper", instance="zk1"}', values: '0+1500x40'}
       - {series: 'fsynctime_count{job="zookeeper", instance="zk1"}', values: '0+60x40'}
       - {series: 'outstanding_requests{job="zookeeper", instance="zk1"}', values: '840x40'}
-      - {series: 'avg_latency{job="zookeeper", instance="zk1"}', values: '250x40'}
+      - {series: 'updatelatency_sum{job="zookeeper", instance="zk1"}', values: '9000000+15000x40'}
+      - {series: 'updatelatency_count{job="zookeeper", instance="zk1"}', values: '9000000+60x40'}
       - {series: 'connection_rejected{job="zookeeper", instance="zk1"}', values: '0+1x40'}
       - {series: 'max_client_response_size{job="zookeeper", instance="zk1"}', values: '1164020x40'}
       - {series: 'open_file_descriptor_count{job="zookeeper", instance="zk1"}', values: '3900x40'}
@@ -250,6 +252,7 @@ tests:
           - exp_labels: {severity: warning, job: zookeeper}
             exp_annotations:
               runbook_url: docs/operate.md#a-backup-is-late
+              finding: backup
               summary: The continuous backup of zookeeper is 5m 0s behind.
               description: >-
                 See the log of `aviary backup --follow`, and check its disk and its login. If you have retired the backup,
@@ -285,6 +288,7 @@ tests:
       - {series: 'aviary_backup_timestamp_seconds{job="zookeeper", instance="zk1"}', values: '0+60x10 600x9'}
       - {series: 'aviary_backup_timestamp_seconds{job="zookeeper", instance="zk2"}', values: '0x10 660+60x9'}
       - {series: 'aviary_backup_gap_timestamp_seconds{job="zookeeper", instance="zk1"}', values: '0x3 200x16'}
+      - {series: 'aviary_backup_gap_timestamp_seconds{job="zookeeper", instance="zk2"}', values: '0x10 200x9'}
       - {series: 'aviary_backup_damaged_files{job="zookeeper", instance="zk1"}', values: '0x3 2x16'}
       - {series: 'aviary_backup_damaged_files{job="zookeeper", instance="zk2"}', values: '0x20'}
       - {series: 'aviary_backup_shortened{job="zookeeper", instance="zk1"}', values: '0x3 1x16'}
@@ -300,3 +304,15 @@ tests:
       - expr: count by (alertname) (ALERTS)
         eval_time: 15m
         exp_samples: [{labels: '{alertname="AviaryBackupGap"}', value: 1}]
+
+  - name: a backup that starts again from nothing, and one that prunes most of a long history
+    interval: 1m
+    input_series:
+      - {series: 'aviary_backup_timestamp_seconds{job="lost", instance="zk1"}', values: '0+60x400'}
+      - {series: 'aviary_backup_start_timestamp_seconds{job="lost", instance="zk1"}', values: '1x240 14400x160'}
+      - {series: 'aviary_backup_timestamp_seconds{job="pruned", instance="zk1"}', values: '_x60 3600+60x340'}
+      - {series: 'aviary_backup_start_timestamp_seconds{job="pruned", instance="zk1"}', values: '_x60 1x180 10800x160'}
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="AviaryBackupCollapsed"})'
+        eval_time: 270m
+        exp_samples: [{labels: '{job="lost"}', value: 1}]

@@ -1,6 +1,7 @@
 """A base class for tests of the command-line tools."""
 
 import json
+import os
 import pathlib
 import subprocess
 import tempfile
@@ -9,6 +10,8 @@ import unittest
 import harness
 
 LONGEST_RUN_SECONDS = 60
+# Before a command, this makes permissions apply to root too.
+UNPRIVILEGED = () if os.geteuid() else ('setpriv', '--bounding-set=-dac_override,-dac_read_search', '--inh-caps=-all')
 
 
 def binary():

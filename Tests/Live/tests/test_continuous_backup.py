@@ -59,6 +59,27 @@ class BackupCase(FeedCase):
 
 
 class Restoring(BackupCase):
+    def test_a_zxid_is_refused_only_if_two_diverged_histories_contain_it(self):
+        server = self.standalone()
+        backup = self.follow(server)
+        backup.wait_for(event="ready")
+        client = server.client()
+        bulk.complete(client, [operations.set_data("/", b"")] * 50)
+        only_earlier = self.write(server, "/kept")
+        server.kill()
+        shutil.rmtree(server.data / "version-2")
+        server.start()
+        backup.wait_for(event="setAside")
+        shared = self.write(server, "/new")
+        run = self.run_tool("restore", self.backup, "out", "--to-zxid", hex(shared))
+        self.assertEqual(1, run.returncode)
+        self.assertRegex(run.stderr, "backup/version-2 and .*diverged-.* each contain")
+        self.assertEqual({"/kept"}, self.names(self.restored("--to-zxid", hex(only_earlier))))
+        self.assertEqual({"/new"}, self.names(self.restored("--to-zxid", hex(shared), source="backup/version-2")))
+        for log in self.backup.glob("diverged-*/version-2/log.*"):
+            log.unlink()
+        self.ends(1, "restore", self.backup, "out", "--to-zxid", hex(shared))
+
     def test_the_tools_restore_any_moment_while_the_backup_runs(self):
         server = self.standalone()
         server.client().create("/first")

@@ -180,7 +180,7 @@ class FullDisk(unittest.TestCase):
         self.assertEqual(written, len(answers), 'a write was answered that could not be durable')
         self.assertIn('the log cannot be written', self.server.log_text())
         self.assertNotEqual('0', self.mntr('unrecoverable_error_count'))
-        self.assertIn('full or hung', self.health(1, 'status'))
+        self.assertIn('No space left on device', self.health(1, 'status'))
         found = self.health(1, 'doctor', '--seconds', '0', '--only', 'stalled-writes,disk-space')
         self.assertRegex(found, r'cannot write its log(?s:.*)has 0 of 12 MiB free')
 

@@ -1,5 +1,6 @@
 """`aviary doctor` finds nothing in ten healthy ensembles, of Aviary's servers, of Apache's, and of both."""
 import contextlib
+import json
 import re
 import subprocess
 import threading
@@ -86,7 +87,7 @@ class HealthyAviary(Healthy):
             self.start(server)
             run = subprocess.run([doctor.PROGRAM, 'doctor', '--json', '--seconds', '0', server.hosts], check=False,
                                  capture_output=True, text=True, timeout=doctor.LONGEST_SECONDS)
-            self.assertEqual((0, ''), (run.returncode, run.stdout))
+            self.assertEqual((0, doctor.NO_BACKUP), (run.returncode, json.loads(run.stdout)['problem']))
             for host, word in ((private_network.ADDRESS, 'diagmntr'), ('127.0.0.1', 'mntr'), ('127.0.0.1', 'diagdump')):
                 self.assertIn('not in the whitelist', rawclient.ask((host, server.port), word))
             server.configuration.write_text(re.sub(r'(4lw.*=).*', r'\1', written))

@@ -356,7 +356,8 @@ class Health(InstalledCase):
             self.assertEqual(1, run.returncode)
             run = self.workstation.attempt(command)
         self.details = run.stdout + run.stderr
-        found = {each["check"] for each in map(json.loads, run.stdout.splitlines()) if each["urgency"] != "unknown"}
+        found = {each["check"] for each in map(json.loads, run.stdout.splitlines())
+                 if each["urgency"] != "unknown" and (each["urgency"], each["check"]) != ("info", "backup")}
         return (0 if found and found <= EXCUSED else run.returncode), found - EXCUSED
 
     def console(self):

@@ -29,9 +29,11 @@ class Runbooks(unittest.TestCase):
 
     def test_the_table_quotes_the_literal_messages_of_the_servers_warnings_and_errors(self):
         quoted = re.findall(r"`([^`]+)`", manual.section("operate.md", "Emergencies"))
-        level = r'(?:logger\.|  )(?:warning|error)\(|\blog\(\s*[^"\n]*(?:\.warning|\.level\(|levelFor)[^"\n]*,'
-        call = rf'(?:{level})\s*(?:"""\s*|")([a-z]+ [^"]+)'
-        messages = [re.sub(r"\\\n *", "", found) for file in (harness.ROOT / "Sources/AviaryServer").rglob("*.swift")
+        level = r'(?:logger\.|notes\.|findings\.|  )(?:warning|error)\(|\blog\(\s*[^"\n]*(?:\.warning|\.level\(|levelFor)[^"\n]*,'
+        call = rf'(?:{level})\s*(?:"""\s*|(?:\w+\s+\? )?")([^"\s]+ [^"]+)'
+        folders = ("AviaryServer", "AviaryStorage/Recovery", "AviaryStorage/Startup")
+        files = [file for folder in folders for file in (harness.ROOT / "Sources" / folder).rglob("*.swift")]
+        messages = [re.sub(r"\\\n *", "", found) for file in [*files, *harness.ROOT.glob("Sources/**/Launcher.swift")]
                     for found in re.findall(call, file.read_text())]
         self.assertGreater(len(messages), 30)
         self.assertEqual([], [each for each in messages if not any(words in each for words in quoted)])

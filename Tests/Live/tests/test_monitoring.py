@@ -29,7 +29,7 @@ NOT_THIS_TREE = 'It is about the nodes that there were while it was recorded.'
 NO_JAVA = 'There is no Java in Aviary, and its settings are those of zoo.cfg.'
 # Where answers differ from the recordings on purpose: a pattern of `command key: how`, and the reason.
 DIFFERENCES = (
-    (r'monitor ((log|data_dir)_writable|disk_(free|size)_bytes|sequence_numbers_used_percent): added', "They are Aviary's own."),
+    (r'monitor ((log|\w+_dir)_writable|disk_(free|size)_bytes|sequence_numbers_used_percent): added', "They are Aviary's own."),
     (r'monitor (memory_\w+|\w*election_\w+_total|leader_(id|losses|round_trip_seconds)|possible_data_loss): added',
      "They are Aviary's own."),
     (r'monitor (slow_requests_total|admin_port_\w+|flags_unconfirmed|standard_response_max_bytes): added',

@@ -5,10 +5,10 @@ import shutil
 import subprocess
 import time
 import unittest
-import urllib.parse
 
 import harness
-from harness import admin, manual, rawclient
+from campaigns.alerts import table
+from harness import admin, manual, prometheus, rawclient
 from harness.rawclient import GET_DATA, SET_DATA
 
 RULES = harness.ROOT / 'docs' / 'alerts.yml'
@@ -16,15 +16,15 @@ DASHBOARD = harness.ROOT / 'docs' / 'grafana.json'
 RECORDED = harness.FIXTURES / 'operations'
 # What else there is in a query besides names of metrics.
 WORDS = {'and', 'avg', 'by', 'changes', 'count', 'dir', 'floor', 'increase', 'instance', 'job', 'max',
-         'max_over_time', 'min', 'group_left', 'time', 'on', 'or', 'rate', 'sum', 'timestamp', 'unless', 'up'}
+         'max_over_time', 'min', 'group_left', 'time', 'on', 'or', 'rate', 'sum', 'timestamp', 'unless', 'up',
+         'avg_over_time', 'min_over_time', 'vector'}
 # Alerts that a busy machine may deserve.
 SLOWNESS = 'ZooKeeperSlowDisk|ZooKeeperOverload'
-KEYS = harness.FIXTURES / 'security'
 
 
 def names(query):
     """The metrics that a query reads."""
-    plain = re.sub(r'\{.*?\}|\[.*?\]', '', query)
+    plain = re.sub(r'\{.*?\}|\[.*?\]|job:\w+:\w+', '', query)
     return set(re.findall(r'\b[a-z]\w+', plain)) - WORDS
 
 
@@ -50,34 +50,22 @@ class Prometheus(unittest.TestCase):
         cls.addClassCleanup(cls.ensemble.stop)
         cls.ensemble.start()
         cls.admins = list(admins.values())
-        cls.own = admin.Admin(cls.ensemble.ports.next())
-        folder = cls.ensemble.directory
         targets = [f'127.0.0.1:{server.port}' for server in cls.admins]
-        # JSON is YAML.
-        (folder / 'prometheus.yml').write_text(json.dumps({
-            'global': {'scrape_interval': '1s', 'evaluation_interval': '1s'}, 'rule_files': [str(RULES)],
-            'scrape_configs': [{'job_name': 'zookeeper', 'static_configs': [{'targets': targets}]}]}),
-            encoding='utf-8')
-        with open(folder / 'prometheus.log', 'wb') as log:
-            process = subprocess.Popen(
-                ['prometheus', f'--config.file={folder}/prometheus.yml', f'--storage.tsdb.path={folder}/prometheus',
-                 f'--web.listen-address=127.0.0.1:{cls.own.port}'], stdout=log, stderr=log, cwd=folder)
-        cls.addClassCleanup(process.wait, 20)
-        cls.addClassCleanup(process.kill)
+        cls.prometheus = prometheus.Prometheus(cls.ensemble.directory, targets, RULES.read_text(encoding='utf-8'))
+        cls.addClassCleanup(cls.prometheus.stop)
 
     def promtool(self, *arguments):
         run = subprocess.run(['promtool', *map(str, arguments)], capture_output=True, text=True, timeout=60,
                              check=False)
         self.assertEqual(0, run.returncode, run.stdout + run.stderr)
 
-    def query(self, text):
-        """What Prometheus answers now: the values, of which those that are no numbers are left out."""
-        status, _, body = self.own.ask('/api/v1/query?' + urllib.parse.urlencode({'query': text}))
-        if status == 503:
-            return []
-        answer = json.loads(body)
-        self.assertEqual('success', answer['status'], f'{text}: {answer}')
-        return [row for row in answer['data']['result'] if row['value'][1] != 'NaN']
+    def test_every_alert_has_a_fault_in_the_campaign_or_a_reason(self):
+        rules = {rule.split()[0]: rule for file in (harness.ROOT / 'Packaging/helm').rglob('*.y*ml')
+                 for rule in file.read_text().split('- alert:')[1:]}
+        self.assertEqual(set(rules), {alert for row in table.ROWS for alert in row.alerts} | set(table.WITHOUT_ROW))
+        for row in table.ROWS:
+            for alert in row.alerts[:1]:
+                self.assertIn(f'docs/{row.runbook}\n', rules[alert])
 
     def test_rules_are_valid_and_fire_when_they_should(self):
         self.promtool('check', 'rules', RULES)
@@ -92,10 +80,11 @@ class Prometheus(unittest.TestCase):
 
     def test_every_metric_asked_for_is_served(self):
         # Only a server that speaks TLS to clients says when its certificate ends.
-        secure, own = admin.standalone(f'secureClientPort={harness.free_port()}', 'secureClientPortAddress=127.0.0.1',
-                                       f'ssl.keyStore.location={KEYS}/server.pem', 'audit.enable=true')
+        port = harness.free_port()
+        secure, own = admin.standalone(*harness.options.tls_settings(port), 'audit.enable=true')
         self.addCleanup(secure.stop)
         secure.start()
+        self.addCleanup(rawclient.RawClient(('127.0.0.1', port), tls=harness.options.tls_context()).abandon)
         served = {name for server in (own, *self.admins) for name in server.metrics().samples}
         recorded = set(admin.Metrics((RECORDED / 'leader/metrics.txt').read_text(encoding='utf-8')).samples)
         queries = [*queries_of_rules(), *(query for panel in panels().values() for query in panel)]
@@ -122,9 +111,9 @@ class Prometheus(unittest.TestCase):
             for client in clients:
                 client.call(SET_DATA, rawclient.set_record('/node', b'data'))
                 client.call(GET_DATA, rawclient.watch_record('/node', watch=True))
-            return [query for panel in panels().values() for query in panel if not self.query(query)]
+            return [query for panel in panels().values() for query in panel if not self.prometheus.query(query)]
         end = time.monotonic() + 30
         while missing := without_data():
             self.assertLess(time.monotonic(), end, f'without data: {missing}')
             time.sleep(0.5)
-        self.assertEqual([], self.query(f'ALERTS{{alertname!~"{SLOWNESS}"}}'))
+        self.assertEqual([], self.prometheus.query(f'ALERTS{{alertname!~"{SLOWNESS}"}}'))

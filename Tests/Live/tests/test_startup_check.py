@@ -1,6 +1,7 @@
 """`config check` approves exactly what a server starts with."""
 
 import itertools
+import os
 import re
 import shutil
 import subprocess
@@ -8,7 +9,7 @@ import subprocess
 import harness
 from harness import bulk
 from harness.marks import only_aviary
-from harness.tools import ToolCase, binary
+from harness.tools import UNPRIVILEGED, ToolCase, binary
 
 SIDES = ("ssl", "ssl.quorum", "metricsProvider.ssl")
 STORES = {"keyStore.location": "store.p12", "keyStore.passwordPath": "password", "keyStore.keyLocation": "server.pem",
@@ -47,8 +48,8 @@ class Files(ToolCase):
         (self.folder / "zoo.cfg").write_text("".join(lines))
 
     def starts(self):
-        with subprocess.Popen([binary(), "server", "zoo.cfg"], cwd=self.folder, text=True, stdout=subprocess.PIPE,
-                              stderr=subprocess.DEVNULL) as server:
+        with subprocess.Popen([*UNPRIVILEGED, binary(), "server", "zoo.cfg"], cwd=self.folder, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as server:
             has_started = any("listens on" in line for line in server.stdout)
             server.kill()
         shutil.rmtree(self.folder / "data/version-2", ignore_errors=True)
@@ -73,15 +74,67 @@ class Files(ToolCase):
                 self.assertEqual(before, self.listing())
                 self.assertEqual(self.starts(), check.returncode != 2, check.stderr)
 
-    def test_an_unreadable_file_is_named_and_hides_no_other_fault(self):
+    def check_as_user(self):
+        return subprocess.run([*UNPRIVILEGED, binary(), "config", "check", "zoo.cfg"], cwd=self.folder, text=True,
+                              capture_output=True, check=False)
+
+    def test_an_unreadable_file_of_another_users_server_is_named_and_hides_no_other_fault(self):
+        if os.geteuid():
+            self.skipTest("only root can give a directory away")
         (self.folder / "store.p12").chmod(0)
-        # In a new user namespace, even root has no capabilities over these files.
-        command = ["unshare", "--user", binary(), "config", "check", "zoo.cfg"]
+        os.chown(self.folder / "data", 2181, 2181)
         for changes, code, pattern in (({}, 0, "NOT CHECKED: .*store.p12"), ({"audit.file": "no/file"}, 2, "audit")):
             self.configure(changes)
-            check = subprocess.run(command, cwd=self.folder, text=True, capture_output=True, check=False)
+            check = self.check_as_user()
             self.assertEqual(code, check.returncode, check)
             self.assertRegex(check.stdout + check.stderr, pattern)
+
+    def test_the_check_and_the_server_agree_on_every_closed_file_and_directory(self):
+        (self.folder / "log").mkdir()
+        (self.folder / "audit.log").touch()
+        self.configure({"dataLogDir": "log"})
+        for name in sorted({*FILES.values(), "data", "log"}):
+            with self.subTest(name):
+                path = self.folder / name
+                path.chmod(0o500 if path.is_dir() else 0)
+                check, starts = self.check_as_user(), self.starts()
+                path.chmod(0o700)
+                shutil.rmtree(self.folder / "log/version-2", ignore_errors=True)
+                self.assertEqual(0 if starts else 2, check.returncode, check)
+                self.assertTrue(starts or name in check.stderr, check)
+
+    def test_ports_give_status_2_only_if_they_stop_the_server(self):
+        taken = self.settings["secureClientPort"]
+        admin = {"admin.enableServer": "true", "admin.serverPort": taken}
+        for changes, starts in ((admin, False), (admin | {"admin.serverAddress": "127.0.0.2"}, True),
+                                ({"metricsProvider.httpPort": taken}, False), ({"observerMasterPort": taken}, True),
+                                ({"listenOnIPv4Only": "true", "secureClientPortAddress": "::1"}, False)):
+            with self.subTest(changes):
+                self.configure(changes)
+                self.assertEqual((starts, starts), (self.check_as_user().returncode == 0, self.starts()))
+
+    def test_what_another_machine_may_have_is_only_advice(self):
+        (self.folder / "closed").mkdir(0o500)
+        self.configure({"secureClientPortAddress": "192.0.2.7", "dataLogDir": "closed/log", "clientSocket": "no/s"})
+        check = self.check_as_user()
+        self.assertEqual(0, check.returncode, check)
+        self.assertRegex(check.stdout, "(?s)closed/log does not exist.*clientSocket.*192.0.2.7.* is not an address")
+
+    def test_logs_that_were_not_moved_to_a_new_log_directory_are_found(self):
+        (self.folder / "data/version-2").mkdir()
+        (self.folder / "data/version-2/log.1").touch()
+        self.configure({"dataLogDir": "log"})
+        self.assertIn("is a log in the snapshot directory", self.check_as_user().stderr)
+        self.assertFalse(self.starts())
+
+    def test_an_empty_jaas_file_stops_only_a_server_that_requires_sasl(self):
+        (self.folder / "jaas").write_text("")
+        del self.settings["sasl.usersFile"]
+        self.settings["authProvider.1"] = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider"
+        for changes in ({}, {"sessionRequireClientSASLAuth": "true"},
+                        {"enforce.auth.enabled": "true", "enforce.auth.schemes": "sasl"}):
+            self.configure(changes)
+            self.assertEqual(not changes, self.starts(), changes)
 
     def test_a_member_that_only_loopback_reaches_is_advised(self):
         (self.folder / "zoo.cfg").write_text(

@@ -96,7 +96,8 @@ groups:
 
       - alert: ZooKeeperElections
         # Restarts explain elections; ZooKeeperRestartLoop covers too many of those.
-        expr: increase(looking_count[1h]) >= 3 unless on (job) changes(process_start_time_seconds[70m]) > 0
+        # Aviary also leaves out planned handovers.
+        expr: (increase(aviary_leader_losses[1h]) or increase(looking_count[1h])) >= 3 unless on (job) changes(process_start_time_seconds[70m]) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -166,15 +167,16 @@ groups:
             The server goes on by itself.
 
       - alert: AviaryDataDirNotWritable
-        expr: aviary_data_dir_writable == 0
+        expr: aviary_data_dir_writable == 0 or (aviary_log_dir_writable == 0 unless aviary_log_writable == 0)
         for: 1m
         labels: {severity: critical}
         annotations:
           runbook_url: docs/operate.md#an-unwritable-data-directory
           finding: stalled-writes
-          summary: "{{ $labels.instance }} cannot write to its dataDir, and will drop out at the next election."
+          summary: "{{ $labels.instance }} cannot write to its dataDir or dataLogDir, and will fail at the next election."
           description: >-
-            The disk hangs or fails. Repair it, or replace the member, before any other work.
+            aviary doctor names the cause: permissions, or a disk that is full, hangs or fails. Restart no member until
+            it is fixed.
 
       - alert: AviaryMemoryFilling
         expr: (aviary_memory_used_bytes or process_resident_memory_bytes) / aviary_memory_limit_bytes >= 0.6
@@ -231,13 +233,15 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operate.md#a-backup-is-late
+          finding: backup
           summary: "The continuous backup of {{ $labels.job }} is {{ $value | humanizeDuration }} behind."
           description: >-
             See the log of `aviary backup --follow`, and check its disk and its login. If you have retired the backup,
             silence this alert: it ends a week after all members have restarted.
 
       - alert: AviaryBackupGap
-        expr: time() - max by (job) (aviary_backup_gap_timestamp_seconds > 0) < 86400
+        # Only the member that the backup followed last has its current state.
+        expr: time() - max by (job) (aviary_backup_gap_timestamp_seconds > 0 and aviary_backup_timestamp_seconds == on (job) group_left max by (job) (aviary_backup_timestamp_seconds)) < 86400
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -247,8 +251,31 @@ groups:
           description: >-
             Its log has the reason, and `aviary data verify` lists the times that it can restore. The alert ends after a day.
 
+      - alert: AviaryBackupDiverged
+        expr: time() - max by (job) (aviary_backup_divergence_timestamp_seconds > 0 and aviary_backup_timestamp_seconds == on (job) group_left max by (job) (aviary_backup_timestamp_seconds)) < 86400
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/operate.md#the-backup-has-diverged
+          finding: backup
+          summary: "{{ $labels.job }} lacks writes that its continuous backup has: it has lost its data, or was restored."
+          description: >-
+            Unless that was intended, stop the clients. The earlier data is in the backup's directory diverged-TIME.
+
+      - record: job:aviary_backup_reach:seconds
+        expr: time() - max by (job) (aviary_backup_start_timestamp_seconds > 0 and aviary_backup_timestamp_seconds == on (job) group_left max by (job) (aviary_backup_timestamp_seconds))
+
+      - alert: AviaryBackupCollapsed
+        # A backup that starts on an empty directory cannot know what it has lost. Its range has begun again from
+        # nothing, and is not yet half of what it was. After a gap, the earlier history still exists.
+        expr: job:aviary_backup_reach:seconds < max_over_time(job:aviary_backup_reach:seconds[1d]) / 2 and min_over_time(job:aviary_backup_reach:seconds[1d]) < 600 unless time() - max by (job) (aviary_backup_gap_timestamp_seconds > 0 and aviary_backup_timestamp_seconds == on (job) group_left max by (job) (aviary_backup_timestamp_seconds)) < 86400
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/operate.md#a-backup-has-lost-its-history
+          summary: "The continuous backup of {{ $labels.job }} now reaches back only {{ $value | humanizeDuration }}."
+          description: >-
+            Check that its disk is mounted, and that it writes to the right directory.
+
       - alert: AviaryBackupDamaged
-        # Only the member that the backup followed last has its current state.
         expr: max by (job) (aviary_backup_damaged_files and aviary_backup_timestamp_seconds == on (job) group_left max by (job) (aviary_backup_timestamp_seconds)) > 0
         for: 1m
         labels: {severity: warning}
@@ -273,13 +300,14 @@ groups:
       # Clients
 
       - alert: ZooKeeperOverload
-        expr: outstanding_requests > 10 and avg_latency > 100
+        # The queue of a client that writes in batches is empty now and then.
+        expr: avg_over_time(outstanding_requests[3m]) > 10 and (rate(updatelatency_sum[3m]) / rate(updatelatency_count[3m]) > 100 or rate(readlatency_sum[3m]) / rate(readlatency_count[3m]) > 100)
         for: 5m
         labels: {severity: critical}
         annotations:
           runbook_url: docs/top.md#who-causes-the-load
           finding: overload
-          summary: "{{ $labels.instance }} cannot keep up: {{ $value }} requests wait."
+          summary: "{{ $labels.instance }} cannot keep up: {{ $value | humanize }} requests wait."
           description: >-
             Check its fsync times, then find the busiest clients with aviary top (on Apache, with cons).
 
@@ -327,12 +355,23 @@ groups:
           description: >-
             Put a new one in its place. Aviary needs no restart.
 
+      - alert: AviaryClientCertificateEnds
+        expr: aviary_tls_client_certificate_days_left < 30
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/operate.md#an-expiring-client-certificate
+          finding: certificates
+          summary: "The certificate of a client of {{ $labels.instance }} expires in {{ $value }} days."
+          description: >-
+            The server's log names it. Renew it, and restart that client.
+
       - alert: AviaryCertificateReloadFailed
         expr: aviary_tls_reload_failed == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operate.md#new-certificates-are-refused
+          finding: certificates
           summary: "{{ $labels.instance }} has refused its changed certificates, and uses the old ones."
           description: >-
             The server's log says why. Fix the files before a restart, which would load them.

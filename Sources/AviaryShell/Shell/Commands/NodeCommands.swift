@@ -42,7 +42,7 @@ extension Command {
                 .create(path, data, acl: acl, mode: mode, ttl: ttl.map { .milliseconds($0) }))
             shell.answer(.created(node.path))
         } catch {
-            if error.message.hasPrefix("Acl is not valid") { throw invalidACL(path, shell) }
+            if error.code == .invalidACL { throw invalidACL(path, shell) }
             throw error
         }
     }

@@ -1,0 +1,111 @@
+package import AviaryConfiguration
+import AviaryStorage
+import AviarySystem
+
+/// Predicts whether this user could start a server on its directories. Only reads, and takes no lock.
+package struct DirectoryCheck {
+    private let configuration: ServerConfiguration
+
+    package init(_ configuration: ServerConfiguration) { self.configuration = configuration }
+
+    /// The owner of `dataDir`, if that is neither the caller nor root. The server presumably runs as that user.
+    package var otherOwner: UInt32? {
+        var path = configuration.dataDir
+        // The owner of a closed parent is the best guess.
+        if Self.error(at: path) == .permissionDenied { path = Self.visibleAncestor(of: path) }
+        guard let owner = try? Files.status(of: path).owner else { return nil }
+        return [0, OwnProcess.userID].contains(owner) ? nil : owner
+    }
+
+    package func run(into findings: inout StartupFindings) {
+        checkDirectory(configuration.dataDir, "dataDir", &findings)
+        if configuration.dataLogDir != configuration.dataDir {
+            checkDirectory(configuration.dataLogDir, "dataLogDir", &findings)
+        }
+        do { try checkFiles(&findings) } catch {
+            findings.failures.append(configuration.launchError(error))
+        }
+        guard let socket = configuration.clientSocket else { return }
+        let parent = Self.parent(of: socket)
+        if let error = Self.error(at: parent, forWriting: true) {
+            findings.advise(
+                on: "clientSocket", of: configuration,
+                "cannot be created in \(parent): \(error); the server starts only if its service provides that directory"
+            )
+        }
+    }
+
+    private func checkDirectory(_ path: String, _ key: String, _ findings: inout StartupFindings) {
+        let inner = "\(path)/\(Recovery.versionDirectory)"
+        if FileKind(inner) == .file {
+            return findings.failures.append(
+                LaunchError(message: "\(inner) is not a directory", exitCode: 1))
+        }
+        for link in [path, inner]
+        where Self.error(at: link) == .notFound
+            && (try? Files.status(of: link, followsLinks: false)) != nil
+        {
+            return findings.advise(
+                on: key, of: configuration,
+                "\(link) links to a missing directory; mount or create it before a start")
+        }
+        let existing = Self.visibleAncestor(of: inner)
+        guard let error = Self.error(at: existing, forWriting: true) else { return }
+        if Self.error(at: path) == .notFound {
+            return findings.advise(
+                on: key, of: configuration,
+                "\(path) does not exist, and this user cannot create it: \(error); create it for the server's user"
+            )
+        }
+        findings.failures.append(Self.refusal(to: "write to the directory \(existing)", error))
+    }
+
+    /// A server that once ran as root leaves files that its own user cannot open.
+    private func checkFiles(_ findings: inout StartupFindings) throws(StorageError) {
+        let (data, log) = (configuration.snapshotDirectory, configuration.logDirectory)
+        let (dataNames, logNames) = (Files.names(in: data) ?? [], Files.names(in: log) ?? [])
+        if Files.canonical(data) != Files.canonical(log) {
+            try Recovery.checkPlaces(of: dataNames, in: data, and: logNames, in: log)
+        }
+        var paths: [String] = []
+        if !dataNames.isEmpty, let newest = try SnapshotFile.all(in: PosixFiles(reading: data)).last
+        {
+            paths.append("\(data)/\(newest.name)")
+        }
+        if !logNames.isEmpty, let newest = try LogFile.names(in: PosixFiles(reading: log)).last {
+            paths.append("\(log)/\(newest)")
+        }
+        if configuration.ensemble != nil {
+            paths +=
+                (EpochFiles.names + [LineageFile.name, StoredMembership.name, HistoryFile.name])
+                .filter(dataNames.contains).map { "\(data)/\($0)" }
+        }
+        for path in paths where Self.error(at: path) == .permissionDenied {
+            findings.failures.append(Self.refusal(to: "read \(path)", .permissionDenied))
+        }
+    }
+
+    private static func refusal(to action: String, _ error: Errno) -> LaunchError {
+        let remedy =
+            error == .permissionDenied
+            ? "the server's user needs that permission" : "check its mount"
+        return LaunchError(
+            message: "cannot \(action): \(error); \(remedy)", exitCode: 1, isDenied: true)
+    }
+
+    private static func error(at path: String, forWriting: Bool = false) -> Errno? {
+        do { try Files.checkAccess(to: path, forWriting: forWriting) } catch { return error }
+        return nil
+    }
+
+    /// The path itself, or the nearest directory above it that this user can see.
+    private static func visibleAncestor(of path: String) -> String {
+        Files.exists(path) || parent(of: path) == path
+            ? path : visibleAncestor(of: parent(of: path))
+    }
+
+    private static func parent(of path: String) -> String {
+        guard let slash = path.lastIndex(of: "/") else { return "." }
+        return slash == path.startIndex ? "/" : String(path[..<slash])
+    }
+}

@@ -1,0 +1,85 @@
+"""An all-clear means that it was checked, and a warning that something needs doing. The campaign `alerts` has more."""
+
+import shlex
+
+import harness
+from harness import bulk, ensembles, operations, rawclient
+from harness.marks import only_aviary
+from harness.tools import UNPRIVILEGED, ToolCase
+
+ALONE = "running standalone on the data"
+
+
+@only_aviary
+class AllClear(ToolCase):
+    def server(self, *settings, **options):
+        server = harness.Server(settings, f"{shlex.join(UNPRIVILEGED)} {harness.DEFAULT}", **options)
+        self.addCleanup(server.stop)
+        return server
+
+    def ensemble(self):
+        ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
+        self.addCleanup(ensemble.stop)
+        return ensemble.start()
+
+    def doctor(self, code, hosts, check):
+        return self.ends(code, "doctor", hosts, "--only", check, "--seconds", "0")
+
+    def test_an_unwritable_directory_is_reported_with_its_cause_and_stops_nothing(self):
+        server = self.server().start()
+        server.client().close_session()
+        directory = server.data / "version-2"
+        directory.chmod(0o500)
+        harness.wait_until(lambda: not bulk.monitored(server, "data_dir_writable"), 60)
+        self.assertIn("dataDir: Permission denied", self.doctor(1, server.hosts, "stalled-writes"))
+        self.assertEqual(rawclient.OK, server.client().create("/node").error)
+        directory.chmod(0o700)
+        harness.wait_until(lambda: bulk.monitored(server, "data_dir_writable"), 60)
+        self.doctor(0, server.hosts, "stalled-writes")
+
+    def test_a_member_that_is_down_is_not_examined_and_one_without_a_quorum_describes_itself(self):
+        ensemble = self.ensemble()
+        first, second, last = ensemble.members
+        self.doctor(0, ensemble.hosts, "wrong-myid")
+        first.kill()
+        self.assertIn("was not examined", self.doctor(3, ensemble.hosts, "wrong-myid"))
+        second.kill()
+        harness.wait_until(lambda: "not currently serving" in last.words("mntr"), 60)
+        self.assertIn("zk_data_dir_writable\t1", last.words("diagmntr"))
+        self.assertIn("1 check found nothing", self.doctor(3, last.hosts, "disk-space"))
+
+    def test_only_a_real_members_data_makes_a_standalone_server_warn(self):
+        member = self.ensemble().members[0]
+        member.client().create("/node")
+        member.terminate()
+        restored = self.server()
+        self.ends(0, "restore", member.configuration, restored.configuration)
+        self.assertNotIn(ALONE, restored.start().log_text())
+        self.assertRegex(self.server(directory=member.directory).start().log_text(), f"warning.*{ALONE}")
+
+    def test_set_aside_says_when_there_is_nobody_to_copy_from(self):
+        for server, warns in ((self.server().start(), True), (self.ensemble().members[0], False)):
+            server.terminate()
+            run = self.run_tool("data", "set-aside", server.configuration)
+            self.assertEqual((0, warns), (run.returncode, "no other member" in run.stderr))
+
+    def test_missing_logs_and_an_empty_directory_fail_where_that_was_asked(self):
+        server = self.server("snapCount=20")
+        self.ends(0, "data", "verify", server.data)
+        self.ends(1, "data", "verify", server.data, "--require-data")
+        bulk.complete(server.start().client(), [operations.set_data("/", b"")] * 50)
+        harness.wait_until(lambda: len(list(server.data.glob("*/snapshot.*"))) > 1)
+        server.terminate()
+        self.ends(0, "backup", "--all", server.configuration, "whole")
+        self.ends(0, "data", "verify", "whole", "--require-data")
+        logs = sorted(server.data.glob("*/log.*"), key=lambda log: int(log.suffix[1:], 16))
+        for missing in (logs[:-1], logs[-1:]):
+            for log in missing:
+                log.unlink()
+            self.ends(1, "backup", "--all", server.configuration, "partial")
+
+    def test_an_unknown_word_is_not_taken_for_a_large_request(self):
+        server = self.server().start()
+        rawclient.try_ask(server.address, "lgif")
+        harness.wait_until(lambda: "lgif is not a four letter word" in server.log_text())
+        self.assertNotIn("jute.maxbuffer", server.log_text())
