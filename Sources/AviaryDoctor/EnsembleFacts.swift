@@ -195,6 +195,8 @@ package struct MemberSample: Sendable {
     package var waiting: String?
     /// From `wait` too: why `Log`, `dataDir` or `dataLogDir` cannot be written.
     var diskFaults: [String: String] = [:]
+    /// From `wait` too: why a leader does not hand over to a voter with a higher priority.
+    var priorityObstacle: String?
     /// From Aviary's `load`.
     package var load: LoadReport?
     /// Four letter words that failed for a reason other than the whitelist.

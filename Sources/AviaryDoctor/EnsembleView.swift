@@ -29,6 +29,7 @@ package struct EnsembleView: Sendable {
         package var waiting: String?
         /// See `MemberSample.diskProblem`.
         package var diskProblem: String?
+        package var priorityObstacle: String?
         /// To the leader; only Aviary's members under an Aviary leader report it.
         package var roundTripMilliseconds: Int?
         /// How much longer `leaderPriority` is suspended or backs off; nil if it is not known to be set.
@@ -216,6 +217,7 @@ extension EnsembleView.Status {
         zxid = sample.zxid
         server = facts.name
         (waiting, diskProblem) = (sample.waiting, sample.diskProblem)
+        priorityObstacle = sample.priorityObstacle
         roundTripMilliseconds = sample.value("leader_round_trip_seconds").flatMap {
             Int(exactly: ($0 * 1000).rounded())
         }

@@ -37,6 +37,7 @@ extension MemberSample {
         case "wait":
             diskFaults = Self.fields(lines, ": ")
             waiting = diskFaults.removeValue(forKey: "Waiting")
+            priorityObstacle = diskFaults.removeValue(forKey: "Priority")
         case "cons": connections = lines.compactMap { ConnectionLine($0) }
         case "dump": ephemerals = Self.ephemerals(in: lines)
         case "dirs":

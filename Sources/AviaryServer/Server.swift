@@ -8,6 +8,7 @@ import AviaryWire
 package import Logging
 import NIOCore
 import NIOPosix
+import Zab
 
 /// A running server, which has recovered its data and opened its ports.
 package struct Server: Sendable {
@@ -130,6 +131,11 @@ package struct Server: Sendable {
             driver.reportMissingVoters()
             driver.measureMemory()
             load.record()
+            guard driver.enter({ core, _, _ in core.wantsDiskProbes }) else { return }
+            let event = QuorumPeer.Event.succession(
+                .disksProbed(syncMilliseconds: disk.probeSyncs()))
+            driver.enter { core, effects, now in core.step(.quorum(event), at: now, into: &effects)
+            }
         }
     }
 

@@ -106,7 +106,7 @@ package struct Timestamp: Hashable, Sendable {
     /// 1970, such digits would mean the 1970s or the 2600s.
     private static func withSeparators(_ text: String) -> String? {
         var characters = Array(text)
-        if characters.count > 8, characters[8] == "T" { characters.remove(at: 8) }
+        if characters.count > 12, characters[8] == "T" { characters.remove(at: 8) }
         let count = characters.prefix(while: \.isNumber).count
         guard [8, 12, 14, 17].contains(count), text.hasPrefix("20") else { return nil }
         for (index, separator) in zip([14, 12, 10, 8, 6, 4], ".::T--") where index < count {

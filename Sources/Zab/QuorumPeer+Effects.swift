@@ -54,6 +54,8 @@ extension QuorumPeer {
     package enum SuccessionEvent: Sendable {
         case announced(Succession)
         case answered(Candidacy, by: ServerID, LinkID)
+        /// How long a sync takes here; nil if a directory cannot be written. See `wantsDiskProbes`.
+        case disksProbed(syncMilliseconds: Int64?)
         /// This server is about to stop, and should not be elected.
         case drainBegan
         /// Its clients have left. A leader announces its successors.

@@ -207,6 +207,19 @@ package struct QuorumPeer: ~Copyable, Sendable {
         settings.priorities.isEmpty ? nil : succession.backoff.milliseconds(after: now)
     }
 
+    package var handOverObstacle: HandOverObstacle? { role == .leading ? succession.obstacle : nil }
+
+    /// Whether a handover may come, since a voter has a higher priority than the leader. The driver then
+    /// reports `disksProbed` every second.
+    package var wantsDiskProbes: Bool {
+        let leading = settings.priorities[phase.learner?.leader ?? settings.server]
+        return role != .looking && membership.isVoter
+            && membership.verifier.voters.contains { settings.priorities[$0] > leading }
+    }
+
+    /// Whether this is an observer whose requests reach the leader through a follower.
+    package var hasObserverMaster: Bool { settings.usesObserverMasters && membership.isObserver }
+
     package var lastApplied: Zxid { durable.applied }
     package var lastPersisted: Zxid { durable.persisted }
 
@@ -320,6 +333,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
             if succession.note(candidacy, of: server, over: link, at: now) {
                 effects.append(.report(.prioritiesDiffer(server)))
             }
+        case .disksProbed(let milliseconds): succession.noteDisks(syncMilliseconds: milliseconds)
         case .drainBegan: succession.isStopping = true
         case .clientsLeft:
             guard role == .leading, let leader = phase.leader else { return }

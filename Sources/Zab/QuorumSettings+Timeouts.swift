@@ -48,6 +48,10 @@ extension QuorumSettings {
         min(silenceLimit << min(failures / 4, 16), initTime)
     }
 
+    /// The slowest sync of a member that is fit for an optional election. A stage of an election takes up to
+    /// four in a row, and a candidate that holds it up for a third of `silenceLimit` is deposed.
+    var fitSyncLimit: Int64 { silenceLimit / 3 / 4 }
+
     /// The least time from the start of a failed attempt until a learner connects again. The first
     /// two failures cause no delay, because they are common when the leader changes.
     func retryDelay(afterFailures failures: Int) -> Int64 {

@@ -122,4 +122,7 @@ package enum Safeguard: Hashable, Sendable {
     case lagReports
     /// The limits on holding connections: by time, by the timeout in the log, and for local sessions.
     case searchLimit, loggedTimeout, localWrites
+    /// Planned work: an optional election needs fit voters, and a drain answers what it has taken.
+    case fitness, drainReplies
+    case masterOrder
 }

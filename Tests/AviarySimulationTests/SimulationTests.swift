@@ -67,7 +67,10 @@ struct SimulationTests {
     /// a disk while lists are edited, or times the reconnection of a local session.
     @Test(
         arguments: Sabotage.allCases.filter {
-            ![.listsAllEphemerals, .keepsOldLog, .forgetsLeaderList, .holdsLocalWrites].contains($0)
+            ![
+                .listsAllEphemerals, .keepsOldLog, .forgetsLeaderList, .holdsLocalWrites,
+                .handsOverBlindly, .drainsWithoutReplies, .dialsSilentMasters,
+            ].contains($0)
         })
     func `an injected bug is detected within 1,000 seeds`(sabotage: Sabotage) throws {
         let found = try #require(

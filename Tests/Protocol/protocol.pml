@@ -30,7 +30,8 @@ inline introduce(m, l) {
         add(came[l], m);
         put(recovering[l], m, condition(m) != COMPLETE); put(damaged[l], m, condition(m) == DAMAGED);
         put(newcomers[l], m, isNew(m)); put(informed[l], m, !missedChange(m));
-        edited(put(differing[l], m, leaderList[m] && leaderList[m] != oldVoters[l]));
+        edited(put(underOld[l], m, reportsOther(m, l, OLD_LIST)));
+        edited(put(underEdited[l], m, reportsOther(m, l, EDITED_LIST)));
 #ifdef FOREIGN
         put(natives[l], m, reportedId(m) == NATIVE); put(aliens[l], m, reportedId(m) == ALIEN);
         put(unused[l], m, log[m] == 0);
@@ -71,7 +72,7 @@ inline endGathering() {
 #ifndef WITHOUT_CLOCK
     when(byClock[me], epoch[me] = newestEpoch + JUMP + 1);
 #endif
-    edited(lastChosen[list[me]] = max(lastChosen[list[me]], epoch[me]));
+    edited(when(!activeList[me], lastChosen[isEdited[me]] = max(lastChosen[isEdited[me]], epoch[me])));
     newestEpoch = max(newestEpoch, epoch[me]);
     stage[me] = INVITING; phase[me] = INVITED;
 #ifdef FOREIGN
@@ -123,6 +124,10 @@ inline replaceLog(rest) {
     printf("#%d replaces its log %d with %d\n", me, log[me], rest);
     checkKept(me, log[me] & ~history[boss]);
     note(served[me] = rest == 0 && (served[me] || log[me]));
+#ifdef NEW_LIST
+    /* With reconfiguration on, a learner takes its leader's list. */
+    edited(isEdited[me] = isEdited[boss]);
+#endif
     log[me] = rest; phase[me] = COPYING
 }
 
@@ -138,7 +143,8 @@ inline append() {
 
 /* The learner stores currentEpoch, and acknowledges NEWLEADER. Its marker may outlast both. */
 inline enter() {
-    current[me] = epoch[boss]; phase[me] = ENTERED; edited(leaderList[me] = oldVoters[boss]);
+    current[me] = epoch[boss]; phase[me] = ENTERED;
+    edited(leaderList[me] = (activeList[boss] -> 0 : oldVoters[boss]));
     when(stage[boss] == SYNCHRONIZING, add(entered[boss], me));
     acknowledge();
     printf("#%d enters epoch %d\n", me, current[me])
@@ -174,7 +180,7 @@ inline tally(l) {
     }
     recovering[l] = recovering[l] & came[l]; damaged[l] = damaged[l] & came[l]; newcomers[l] = newcomers[l] & came[l];
     informed[l] = informed[l] & came[l]; ahead[l] = ahead[l] & promised[l];
-    edited(differing[l] = differing[l] & came[l]);
+    edited(underOld[l] = underOld[l] & came[l]; underEdited[l] = underEdited[l] & came[l]);
 #ifdef FOREIGN
     natives[l] = natives[l] & came[l]; aliens[l] = aliens[l] & came[l]; unused[l] = unused[l] & came[l];
 #endif
@@ -215,7 +221,8 @@ inline stop() {
     for (w : 1 .. LAST_WRITE) { when(has(history[me] & ~committed[me], w), ackers[w] = 0) }
     stage[me] = 0; epoch[me] = 0; basis[me] = 0; byClock[me] = false; history[me] = 0; committed[me] = 0;
     leaderId[me] = 0; activeList[me] = 0; oldVoters[me] = 0; newVoters[me] = 0; needsRecovering[me] = false;
-    came[me] = 0; recovering[me] = 0; damaged[me] = 0; newcomers[me] = 0; informed[me] = 0; edited(differing[me] = 0);
+    came[me] = 0; recovering[me] = 0; damaged[me] = 0; newcomers[me] = 0; informed[me] = 0;
+    edited(underOld[me] = 0; underEdited[me] = 0);
 #ifdef FOREIGN
     natives[me] = 0; aliens[me] = 0; unused[me] = 0; idRank[me] = 0;
 #endif
@@ -227,11 +234,7 @@ inline countLoss() { losses = (LOSSES == ANY -> 1 : losses + 1) }
 inline loseDisk() {
     countLoss(); loss[me] = EMPTY; marker[me] = false; note(served[me] = false; seen[me] = false);
     log[me] = 0; oldFiles[me] = 0; current[me] = 0; accepted[me] = 0; id[me] = 0;
-#ifdef EDITED_LIST
-    leaderList[me] = 0
-#else
-    list[me] = 0
-#endif
+    list[me] = 0; edited(leaderList[me] = 0)
 }
 
 /* The member sets its files aside, and loses its position. Its member list survives. */
@@ -323,18 +326,18 @@ end:
             propose(); add(changes, writes); readLists(me); printf("#%d changes the member list with it\n", me) }
         :: d_step { stage[me] == BROADCASTING && isNewer(proposal(committed[me]), activeList[me]) ->
             activeList[me] = proposal(committed[me]); readLists(me); printf("#%d activates the new list\n", me);
-            when(!has(NEW_LIST, me), list[me] = activeList[me]; stop()) }
+            when(!has(NEW_LIST, me), storeList(me, activeList[me]); stop()) }
 #endif
 #if defined(NEW_LIST) || defined(FOREIGN_LIST)
         :: d_step { phase[me] >= COPYING && isNewer(activeList[boss], list[me]) ->
-            list[me] = activeList[boss]; printf("#%d stores its leader's list\n", me) }
+            storeList(me, activeList[boss]); printf("#%d stores its leader's list\n", me) }
         :: pickPeer(mayAdopt);
-            d_step { list[me] = list[peer]; printf("#%d adopts the list of #%d\n", me, peer); checkList(me) }
+            d_step { storeList(me, list[peer]); printf("#%d adopts the list of #%d\n", me, peer); checkList(me) }
 #endif
 
 #ifdef EDITED_LIST
-        :: d_step { boss == NOBODY && has(CANDIDATES & EDITED_LIST, me) && !list[me] ->
-            list[me] = 1; printf("#%d gets the new list in its zoo.cfg\n", me) }
+        :: d_step { boss == NOBODY && has(CANDIDATES & EDITED_LIST, me) && !isEdited[me] && missedChange(me) ->
+            isEdited[me] = true; printf("#%d gets the new list in its zoo.cfg\n", me) }
 #endif
 
         /* Faults */
@@ -380,7 +383,7 @@ init {
             for (n : 0 .. MEMBERS - 1) {
                 loss[n] = COMPLETE; log[n] = FIRST_LOG; accepted[n] = 1; current[n] = 1;
                 leader[n] = 0; phase[n] = ENTERED; note(served[n] = !FIRST_LOG);
-                edited(leaderList[n] = OLD_LIST; list[n] = !has(OLD_LIST, n));
+                edited(leaderList[n] = OLD_LIST; isEdited[n] = !has(OLD_LIST, n));
 #ifdef FOREIGN
                 id[n] = NATIVE
 #endif

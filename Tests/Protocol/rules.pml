@@ -111,13 +111,21 @@
 #define unknown(l, set) (~(set) | recoveringIn(l, set))
 #endif
 #if defined(NEW_LIST) && !defined(WITHOUT_RULE_2_EITHER_LIST)
-#define mayMissWrites(l, set) (isMajority(unknown(l, set), oldVoters[l]) || isMajority(unknown(l, set), newVoters[l]))
-#elif defined(EDITED_LIST) && !defined(WITHOUT_RULE_2_LEADER_LIST)
-#define mayMissWrites(l, set) (isQuorum(l, unknown(l, set)) || !hasCompleteQuorum(l, set) && \
-    (set) & voters(l) & differing[l] && isMajority(unknown(l, set) | ~voters(l), votersOf(!list[l])))
+#define mayMissOwn(l, set) (isMajority(unknown(l, set), oldVoters[l]) || isMajority(unknown(l, set), newVoters[l]))
 #else
-#define mayMissWrites(l, set) isQuorum(l, unknown(l, set))
+#define mayMissOwn(l, set) isQuorum(l, unknown(l, set))
 #endif
+#if defined(EDITED_LIST) && !defined(WITHOUT_RULE_2_LEADER_LIST)
+#define mayMissUnder(l, set, reporters, all) \
+    ((set) & voters(l) & reporters[l] && isMajority(unknown(l, set) | ~voters(l), all))
+#define mayMissWrites(l, set) (mayMissOwn(l, set) || !hasCompleteQuorum(l, set) && \
+    (mayMissUnder(l, set, underOld, OLD_LIST) || mayMissUnder(l, set, underEdited, EDITED_LIST)))
+#else
+#define mayMissWrites(l, set) mayMissOwn(l, set)
+#endif
+/* Each list of a joint quorum is the leader's own, and a committed reconfiguration ends the record. */
+#define reportsOther(m, l, all) (leaderList[m] == all && all != oldVoters[l] && all != newVoters[l])
+#define storeList(m, write) list[m] = write; edited(when(write, leaderList[m] = 0))
 #ifdef WITHOUT_RULE_2
 #define hasQuorum(l, set) isQuorum(l, set)
 #else
@@ -229,15 +237,16 @@
 #define missedChange(m) true
 #endif
 #if defined(NEW_LIST) && !defined(WITHOUT_ASSUMPTION_LIST)
-#define isOutdated(l) (voters(l) == OLD_LIST && (isChanged || areAllNew(l) && !forAll(EVERYONE, missedChange)))
-#define revivesOldList(l) (isOutdated(l) && isQuorum(l, recovering[l]) && (informed[l] & OLD_LIST) == 0)
+#define isOutdated(l) (!activeList[l] && voters(l) == fileVoters(l) && \
+    (isChanged || areAllNew(l) && !forAll(EVERYONE, missedChange)))
+#define revivesOldList(l) (isOutdated(l) && isQuorum(l, recovering[l]) && (informed[l] & voters(l)) == 0)
 #else
 #define revivesOldList(l) false
 #endif
 
 /* Edited lists: a candidate that needs recovering voters has not missed an epoch under the other list. */
 #if defined(EDITED_LIST) && !defined(WITHOUT_ASSUMPTION_EDIT)
-#define missedOtherList(l, set) (!hasCompleteQuorum(l, set) && lastChosen[!list[l]] > current[l])
+#define missedOtherList(l, set) (!hasCompleteQuorum(l, set) && !activeList[l] && lastChosen[!isEdited[l]] > current[l])
 #else
 #define missedOtherList(l, set) false
 #endif

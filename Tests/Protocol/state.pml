@@ -18,7 +18,7 @@
    UNUSED        the ensemble serves at the start, but has no transaction yet
    NOTES         a member without transactions notes that it has served, or that it has seen a server with data
    NEW_LIST      the voters after a reconfiguration, which counts as one of the writes
-   EDITED_LIST   the voters that an operator writes into the members' files, one at a time
+   EDITED_LIST   the voters that an operator writes into the members' files, one at a time; may go with NEW_LIST
    HEAVY         the members with a weight of 2
    GROUP         the members that form one group; each other member is a group of its own
    FOREIGN       one disk may be swapped for that of another ensemble, which has reached this epoch
@@ -26,7 +26,7 @@
    FOREIGN_LIST  the voters in the member list on that disk
    FOREIGN_HOSTS the members that may get that disk; the voters of its list by default */
 #ifndef FOREIGN_HOSTS
-#define FOREIGN_HOSTS votersOf(FOREIGN_WRITE)
+#define FOREIGN_HOSTS votersOf(0, FOREIGN_WRITE)
 #endif
 #ifndef MEMBERS
 #define MEMBERS 3
@@ -117,11 +117,15 @@ byte loss[MEMBERS] = EMPTY;   /* what it has yet to recover from */
 byte oldFiles[MEMBERS];       /* the writes in its damaged files */
 
 #ifdef EDITED_LIST
-byte leaderList[MEMBERS];     /* the voters of its last leader. `list` is 1 once its zoo.cfg has been edited */
-byte differing[MEMBERS];      /* as a leader: who came with another `leaderList` than its own voters */
+bool isEdited[MEMBERS];       /* whether its list 0 is EDITED_LIST */
+byte leaderList[MEMBERS];     /* the voters of its last leader; 0 after a reconfiguration */
+/* As a leader: who came with that `leaderList`, unless it is one of the leader's own lists */
+byte underOld[MEMBERS], underEdited[MEMBERS];
+#define fileVoters(m) (isEdited[m] -> EDITED_LIST : OLD_LIST)
 byte lastChosen[2];           /* the last epoch that was chosen under each list; only an assumption reads this */
 #define edited(assignment) assignment
 #else
+#define fileVoters(m) OLD_LIST
 #define edited(assignment) skip
 #endif
 
@@ -193,26 +197,21 @@ inline clearScratch() { peer = 0; n = 0; w = 0; each = 0; followers = 0; held = 
 /* Member lists. A list's version is the zxid of the write that made it. */
 #if defined(NEW_LIST)
 #define proposal(set) last((set) & changes)
-#define votersOf(write) (write -> NEW_LIST : OLD_LIST)
+#define votersOf(m, write) (write -> NEW_LIST : fileVoters(m))
 #define isNewer(a, b) (zxid(a) > zxid(b))
-#define knownVoters(m) (votersOf(list[m]) | (log[m] & changes -> NEW_LIST : 0))
+#define knownVoters(m) (votersOf(m, list[m]) | (log[m] & changes -> NEW_LIST : 0))
 #define nextVoters(l) (history[l] & changes -> NEW_LIST : oldVoters[l])
-#elif defined(EDITED_LIST)
-#define votersOf(isEdited) (isEdited -> EDITED_LIST : OLD_LIST)
-#define isNewer(a, b) false
-#define knownVoters(m) votersOf(list[m])
-#define nextVoters(l) oldVoters[l]
 #elif defined(FOREIGN_LIST)
-#define votersOf(write) (write -> FOREIGN_LIST : OLD_LIST)
+#define votersOf(m, write) (write -> FOREIGN_LIST : OLD_LIST)
 #define isNewer(a, b) (a > b)
-#define knownVoters(m) votersOf(list[m])
+#define knownVoters(m) votersOf(m, list[m])
 #define nextVoters(l) oldVoters[l]
 #else
-#define votersOf(write) OLD_LIST
+#define votersOf(m, write) fileVoters(m)
 #define isNewer(a, b) false
-#define knownVoters(m) OLD_LIST
-#define nextVoters(l) OLD_LIST
+#define knownVoters(m) fileVoters(m)
+#define nextVoters(l) oldVoters[l]
 #endif
 #define voters(l) (oldVoters[l] | newVoters[l])
 
-inline readLists(l) { oldVoters[l] = votersOf(activeList[l]); newVoters[l] = nextVoters(l) }
+inline readLists(l) { oldVoters[l] = votersOf(l, activeList[l]); newVoters[l] = nextVoters(l) }

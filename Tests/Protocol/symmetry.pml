@@ -22,14 +22,17 @@ hidden byte pass, a, b;
 #define isAlikeIn(set) (has(set, a) == has(set, b))
 #if defined(NEW_LIST)
 #define OTHER_LIST NEW_LIST
-#elif defined(EDITED_LIST)
-#define OTHER_LIST EDITED_LIST
 #elif defined(FOREIGN_LIST)
 #define OTHER_LIST FOREIGN_LIST
 #else
 #define OTHER_LIST OLD_LIST
 #endif
-#define areAlike (isAlikeIn(CANDIDATES) && isAlikeIn(VICTIMS) && isAlikeIn(STEADY) && \
+#ifdef EDITED_LIST
+#define isEditedAlike isAlikeIn(EDITED_LIST)
+#else
+#define isEditedAlike true
+#endif
+#define areAlike (isEditedAlike && isAlikeIn(CANDIDATES) && isAlikeIn(VICTIMS) && isAlikeIn(STEADY) && \
     isAlikeIn(OLD_LIST) && isAlikeIn(OTHER_LIST) && isAlikeIn(HEAVY) && isAlikeIn(GROUP))
 
 inline exchangeMembers() {
@@ -39,7 +42,7 @@ inline exchangeMembers() {
     exchange(activeList); exchange(oldVoters); exchange(newVoters); exchange(came); exchange(recovering);
     exchange(damaged); exchange(newcomers); exchange(promised); exchange(ahead); exchange(behind);
     exchange(entered); exchange(byClock); exchange(informed); exchange(needsRecovering);
-    edited(exchange(leaderList); exchange(differing));
+    edited(exchange(isEdited); exchange(leaderList); exchange(underOld); exchange(underEdited));
     note(exchange(served); exchange(seen));
 #ifdef FOREIGN
     exchange(natives); exchange(aliens); exchange(unused); exchange(idRank);
@@ -48,7 +51,8 @@ inline exchangeMembers() {
     for (n : 0 .. MEMBERS - 1) {
         rename(leader[n]); exchangeIn(confirmers[n]); exchangeIn(came[n]); exchangeIn(recovering[n]);
         exchangeIn(damaged[n]); exchangeIn(newcomers[n]); exchangeIn(promised[n]); exchangeIn(ahead[n]);
-        exchangeIn(behind[n]); exchangeIn(entered[n]); exchangeIn(informed[n]); edited(exchangeIn(differing[n]))
+        exchangeIn(behind[n]); exchangeIn(entered[n]); exchangeIn(informed[n]);
+        edited(exchangeIn(underOld[n]); exchangeIn(underEdited[n]))
     }
     for (w : 1 .. LAST_WRITE) { exchangeIn(ackers[w]) }
     rename(busy);
@@ -66,7 +70,7 @@ inline sortMembers() {
         }
         key[a] = (((((stage[a] * 8 + epoch[a]) * 8 + accepted[a]) * 8 + current[a]) * 32 + log[a]) * 6 + phase[a]);
         key[a] = key[a] * 1021 + spare + 101 * loss[a] + 53 * marker[a] + 211 * oldFiles[a] +
-            29 * list[a] + 7 * hasServed(a) + 3 * hasSeenData(a) + 13 * size(came[a]) + (busy == a)
+            29 * (list[a] + (fileVoters(a) != OLD_LIST)) + 7 * hasServed(a) + 3 * hasSeenData(a) + 13 * size(came[a]) + (busy == a)
     }
     for (pass : 2 .. MEMBERS) {
         for (a : 0 .. MEMBERS - pass) { b = a + 1; when(key[a] < key[b] && areAlike, exchangeMembers()) }

@@ -92,14 +92,15 @@ struct LearnerTests {
             effects == [.append(proposals[0]), .disconnectLeader(link), .changed(.looking)])
     }
 
-    @Test func `an observer of observer masters tries one voter after the other`() {
+    @Test func `an observer tries the follower that it has heard from, and later all voters`() {
         var bench = learner(isObserver: true) { $0.usesObserverMasters = true }
         var tried: [ServerID] = []
-        for number: UInt64 in 1...3 {
+        for number: UInt64 in 1...20 {
             for case .connect(let server, LinkID(number)) in bench.effects { tried.append(server) }
             bench.step(.leaderLost(LinkID(number)))
             _ = bench.pass(100)
         }
+        #expect(Set(tried.prefix(3)).count == 1)
         #expect(Set(tried) == bench.voters)
     }
 

@@ -45,6 +45,8 @@ struct Connection: Sendable {
     var flow = ConnectionFlow()
     /// When the client last renewed its session, in monotonic milliseconds.
     var heardAt: Int64 = 0
+    /// When a write was last answered, in monotonic milliseconds.
+    var writeAnsweredAt = Int64.min
     /// The moves of its session that were applied during the handshake. One is its own; with more,
     /// this connection may not be the session's latest.
     var moveCount = 0

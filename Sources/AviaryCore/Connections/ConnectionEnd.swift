@@ -14,7 +14,7 @@ package enum ConnectionEnd: Hashable, Sendable {
     /// An administrator is moving clients to other members.
     case shed
     /// The server is draining.
-    case stopping
+    case stopping(lingers: Bool)
 
     /// This learner's link to the leader lags so far that the session could expire unnoticed.
     case leaderLagging(milliseconds: Int64)

@@ -30,7 +30,9 @@ extension ConnectionTable {
         outbox.firedEvents = exchange(&self[slot].flow.firedEvents, with: 0)
         outbox.discardsBacklog = self[slot].flow.discardsBacklog
         if next == .close, self[slot].end?.resets == true { outbox.resets = true }
-        if next == .close, case .stopping = self[slot].end { outbox.lingers = true }
+        if next == .close, case .stopping(let lingers) = self[slot].end {
+            (outbox.isDrained, outbox.lingers) = (true, lingers)
+        }
         outbox.inputBytes = self[slot].flow.input.byteCount
         outbox.wantsInput = wantsInput(slot)
         self[slot].flow.isReading = outbox.wantsInput

@@ -18,7 +18,9 @@ package struct Outbox: Sendable {
     package var discardsBacklog = false
     /// With `close`: reset the connection in any case, since its memory cannot wait for the client.
     package var resets = false
-    /// With `close`: the client may still be sending, and must get these bytes all the same.
+    /// With `close`: the server is stopping, and has answered every request that it has taken.
+    package var isDrained = false
+    /// With `isDrained`: the client may not have read the reply to a write, so wait until it hangs up.
     package var lingers = false
     /// Whether to keep reading the socket.
     package var wantsInput = true

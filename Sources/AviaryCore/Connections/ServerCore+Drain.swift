@@ -15,6 +15,8 @@ package enum DrainStage: Sendable {
     static let patienceMilliseconds: Int64 = 500
     /// With the handover, a drain stays below 2 s.
     static let limitMilliseconds: Int64 = 1900
+    /// For this long, a client that pauses may not have read the reply to a write.
+    static let unreadMilliseconds: Int64 = 2000
 }
 
 /// Lets the clients of a stopping server go, with a reply to every request that it has taken.
@@ -37,9 +39,15 @@ extension ServerCore {
         if case .closing(let since) = drainStage {
             let elapsed = now.monotonicMilliseconds - since
             connections.takesRequests = elapsed < DrainStage.patienceMilliseconds
-            let hasClients = connections.closeIdle(&context)
+            let hasClients = connections.closeIdle(
+                awaitsReplies: peer.applies(.drainReplies), &context)
             let mayAnswer = role != .looking || !holder.isEmpty && peer.mayReachQuorum
-            if hasClients, mayAnswer, !isUrgent, elapsed < DrainStage.limitMilliseconds {
+            let isLingering = connections.slotsInUse.contains {
+                connections[$0].end == .stopping(lingers: true)
+            }
+            if hasClients, mayAnswer || isLingering, !isUrgent,
+                elapsed < DrainStage.limitMilliseconds
+            {
                 return false
             }
             let unanswered = connections.all.count { !$0.isVisitor && $0.isOwedReplies }
@@ -60,15 +68,16 @@ extension ServerCore {
 
 extension ConnectionTable {
     /// - Returns: whether any session's connection is still open, or delivering its last replies.
-    fileprivate mutating func closeIdle(_ context: inout StepContext) -> Bool {
+    fileprivate mutating func closeIdle(awaitsReplies: Bool, _ context: inout StepContext) -> Bool {
         var hasClients = false
         for slot in slotsInUse where !self[slot].isVisitor {
             hasClients = hasClients || self[slot].session != .none
             guard self[slot].phase == .new || self[slot].phase == .established,
-                !self[slot].isOwedReplies,
+                !self[slot].isOwedReplies || !awaitsReplies,
                 self[slot].flow.input.isEmpty || !takesRequests
             else { continue }
-            close(slot, .stopping, &context)
+            let since = context.now.monotonicMilliseconds - DrainStage.unreadMilliseconds
+            close(slot, .stopping(lingers: self[slot].writeAnsweredAt > since), &context)
         }
         return hasClients
     }

@@ -21,6 +21,8 @@ extension ServerCore {
     package var priorityWaitMilliseconds: Int64? {
         peer.priorityWaitMilliseconds(at: Instant(milliseconds: now.monotonicMilliseconds))
     }
+    package var handOverObstacle: HandOverObstacle? { peer.handOverObstacle }
+    package var wantsDiskProbes: Bool { peer.wantsDiskProbes }
     package var ownID: ServerID { settings.server }
     /// The leader, or an observer's observer master; nil if none is known.
     package var leaderID: ServerID? {

@@ -70,6 +70,9 @@ extension ServerCore {
                     on: slot, reply: &reply, &core.connections, &core.context)
             }
         } else {
+            if caller.request != .sync {
+                connections[slot].writeAnsweredAt = now.monotonicMilliseconds
+            }
             context.statistics.waitingConnections.add(
                 Int64(connections.throttle.waitingConnectionCount))
             context.statistics.waitingRequests.add(Int64(connections[slot].flow.waiting.count))

@@ -13,6 +13,7 @@ package enum HoldFailure: String, Hashable, Sendable, CaseIterable {
     case extensions
     case notServing = "not_serving"
     case sessionGone = "session_gone"
+    case masterLost = "master_lost"
 
     package var explanation: String {
         switch self {
@@ -29,6 +30,7 @@ package enum HoldFailure: String, Hashable, Sendable, CaseIterable {
         case .localSession: "its local session had requests in flight"
         case .extensions: "the new leader lacks Keeper's extensions"
         case .notServing: "this member leads now, and has leaderServes=no"
+        case .masterLost: "this observer lost its next master too, before the session was confirmed"
         case .sessionGone: "its session has ended or moved"
         }
     }

@@ -13,6 +13,12 @@ extension ServerCore {
         guard let service = peer.lastService else {
             return abandonClients(isMember ? .unsupported : .snapshot)
         }
+        // Through the lost master, the unanswered reclaim could reach the leader after the next one.
+        if peer.hasObserverMaster, holder.stage == .reclaiming {
+            for held in holder.all(in: connections) {
+                connections.close(held.connection.slot, .roleChanged(.masterLost), &context)
+            }
+        }
         pipeline.abandonCallers()
         holder.begin(after: service, peer, sessions, database.tree, &connections, &context)
         peer.holdClients(until: holder.joinDeadline)

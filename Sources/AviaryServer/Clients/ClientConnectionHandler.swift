@@ -299,8 +299,9 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         if outbox.resets || outbox.discardsBacklog && hasBacklog(with: outbox.bytes) {
             return reset()
         }
+        let lingers = outbox.isDrained ? outbox.lingers || hasBacklog(with: outbox.bytes) : nil
         write(outbox.bytes)
-        close(lingers: outbox.lingers)
+        close(lingers: lingers)
     }
 
     /// Whether so many bytes are undelivered that the client would keep receiving replies for a
@@ -384,8 +385,10 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     /// Closes the connection once all written bytes are sent, or the client has stopped reading.
+    ///
+    /// - Parameter lingers: in a drain, whether to wait until the client hangs up.
     private func close(
-        after farewell: ByteBuffer = ByteBuffer(), byClient: Bool = false, lingers: Bool = false
+        after farewell: ByteBuffer = ByteBuffer(), byClient: Bool = false, lingers: Bool? = nil
     ) {
         if isClosing { return }
         state = .closing(byClient: byClient)
@@ -398,7 +401,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         meter?.willWrite(farewell.readableBytes)
         // This may complete synchronously, and close the connection.
         channel.writeAndFlush(farewell).whenComplete { _ in
-            if lingers { return LingeringClose.begin(on: channel) }
+            if let lingers { return LingeringClose.begin(on: channel, waits: lingers) }
             // Disable half-closure. Otherwise TLS would keep waiting for close_notify from a client
             // that has disconnected without sending it.
             try? channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: false)

@@ -1,3 +1,4 @@
+import AviaryCore
 import AviarySystem
 import Dispatch
 import Logging
@@ -9,6 +10,8 @@ final class DirectoryProbe: Sendable {
     private let path: String
     private let logger: Logger
     private let health = Mutex(Health())
+    /// The durations of the last two writes that were synced.
+    private let durations = Mutex<(Int64, Int64)>((0, 0))
     private let isRunning = Atomic(false)
     /// A hung disk blocks only this queue.
     private let queue = DispatchQueue(label: "aviary.probe")
@@ -21,8 +24,11 @@ final class DirectoryProbe: Sendable {
     /// Why the last write failed; nil if it worked.
     var fault: String? { health.withLock { $0.fault } }
 
+    /// One slow sync is not yet a slow disk.
+    var syncMilliseconds: Int64 { durations.withLock { min($0.0, $0.1) } }
+
     /// Begins a write, unless the last one is still running. To be called periodically.
-    func run(at now: Int64) {
+    func run(at now: Int64, syncs: Bool = false) {
         if isRunning.exchange(true, ordering: .sequentiallyConsistent) {
             if health.withLock({ $0.newlyStalled(at: now) }) != nil { report() }
             return
@@ -31,7 +37,11 @@ final class DirectoryProbe: Sendable {
         queue.async { [self] in
             defer { isRunning.store(false, ordering: .sequentiallyConsistent) }
             do throws(Errno) {
-                try Files.probe(directory: path)
+                let start = Clock.now.monotonicMilliseconds
+                try Files.probe(directory: path, syncs: syncs)
+                if syncs {
+                    durations.withLock { $0 = ($0.1, Clock.now.monotonicMilliseconds - start) }
+                }
                 guard health.withLock({ $0.succeeded() }) else { return }
                 logger.notice("files can be created again", metadata: ["directory": "\(path)"])
             } catch {

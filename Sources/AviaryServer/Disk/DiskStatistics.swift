@@ -5,6 +5,8 @@ package struct DiskStatistics: Sendable {
     package var syncTimes = Distribution()
     /// Syncs slower than `fsync.warningthresholdms`.
     package var slowSyncs = 0
+    /// In milliseconds, since `DiskThreads.probeSyncs` last took it.
+    var fastestRecentSync: Int64?
     /// Transactions per sync.
     var batchSizes = Distribution()
     var log = LogQueue()

@@ -10,8 +10,8 @@ import Zab
 /// The disk operations of an ensemble member. A standalone server uses only one of them: installing
 /// a snapshot.
 extension DiskThreads {
-    /// Executes one disk operation. On a full disk it waits for room, if it can be repeated. Any other
-    /// error leaves the disk's state unknown.
+    /// Executes one disk operation. If it can be repeated, it waits for room or for a permission. Any
+    /// other error leaves the disk's state unknown.
     func carryOut(_ order: StepEffects.Disk, _ driver: ServerDriver) -> Bool {
         if order.cancelsSnapshots { cancelSnapshots() }
         let need: Purger.Store.Need? =
@@ -20,7 +20,9 @@ extension DiskThreads {
             case .installSnapshot(let tree): .failedSnapshot(tree)
             default: .markers
             }
-        let isTransient = { (error: StorageError) in error.isOutOfSpace && need != nil }
+        let isTransient = { (error: StorageError) in
+            (error.isOutOfSpace || error.isDenied) && need != nil
+        }
         return retry(driver, while: isTransient, needing: need ?? .markers) {
             () throws(StorageError) in
             try attempt(order, driver)

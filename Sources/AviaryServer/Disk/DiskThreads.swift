@@ -247,6 +247,7 @@ final class DiskThreads: Sendable {
         let milliseconds = end - start
         measured.withLock { measured in
             measured.syncTimes.add(milliseconds)
+            measured.fastestRecentSync = min(measured.fastestRecentSync ?? .max, milliseconds)
             if milliseconds > slowSyncMilliseconds { measured.slowSyncs += 1 }
             measured.batchSizes.add(Int64(count))
             measured.log.count += count
@@ -275,6 +276,15 @@ final class DiskThreads: Sendable {
         logger.error(
             "the disk is stalled in a write or fsync; writes wait, reads continue",
             metadata: ["milliseconds": "\(stalledFor)"])
+    }
+
+    /// Begins a synced write to each directory.
+    ///
+    /// - Returns: how long the earlier ones or the log's syncs since the last call took; nil after a failure.
+    func probeSyncs() -> Int64? {
+        for probe in probes { probe.run(at: Clock.now.monotonicMilliseconds, syncs: true) }
+        let log = measured.withLock { $0.fastestRecentSync.take() }
+        return faults.lines.isEmpty ? probes.map(\.syncMilliseconds).reduce(log ?? 0, max) : nil
     }
 
     /// Whether writes can be made durable now.

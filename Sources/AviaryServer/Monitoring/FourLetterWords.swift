@@ -77,7 +77,10 @@ final class FourLetterWords: Sendable {
         switch word {
         case "ruok": return "imok"
         case Self.waitingWord:
-            let lines = status.waitingLine + driver.diskFaults.lines
+            let priority = monitor.read { $0.handOverObstacle }.map {
+                "Priority: \($0.explanation)\n"
+            }
+            let lines = status.waitingLine + driver.diskFaults.lines + (priority ?? "")
             return lines.isEmpty ? "Nothing to report\n" : lines
         case "isro": return status.isReadOnly ? "ro" : status.servesClients ? "rw" : "null"
         case "srvr": return status.heading + status.figures + logLine

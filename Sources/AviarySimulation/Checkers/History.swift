@@ -39,6 +39,8 @@ struct History {
         return model.apply(transaction) ?? checkOrder(of: transaction)
     }
 
+    func lastWrite(of session: SessionID) -> Int { written[session] ?? 0 }
+
     mutating func settle(upTo number: Int, of session: SessionID) { settled[session] = number }
 
     private mutating func checkOrder(of entry: LogEntry) -> TreeModel.Objection? {
@@ -53,7 +55,7 @@ struct History {
         guard number <= settled[session] ?? 0 else { return nil }
         return (
             .settledOnReconnect,
-            "\(zxid) is write \(number) of session \(session), which has reconnected since"
+            "\(zxid) is write \(number) of session \(session), which was drained or has reconnected since"
         )
     }
 

@@ -8,6 +8,8 @@ struct AvailabilityChecker {
     /// When a fault last began or ended.
     var changedAt: Int64 = 0
     var faults: [Bool] = []
+    /// When a leader stepped down for a priority, until the next one serves.
+    var handedOverAt: Int64?
     /// The version of the latest configuration, to detect a reconfiguration that began and ended
     /// between two probes.
     var version: Zxid?
@@ -28,6 +30,8 @@ struct AvailabilityChecker {
 extension Simulator {
     private static let probeInterval: Int64 = 250_000
     static let progressLimit: Int64 = 3_000_000
+    /// The default `leaderTimeout`.
+    private static let noticeTime: Int64 = 1_500_000
 
     func probeAvailability() {
         schedule(.probe, in: Self.probeInterval)
@@ -47,6 +51,8 @@ extension Simulator {
         availability.faults = faults
         availability.version = version
         availability.interruptions = interruptions
+        for member in members { probeDisks(of: member) }
+        checkHandOver()
         checkLag()
         let majority = knobs.hasOnlyLoad ? nil : majorityThatMustServe
         for client in clients { client.service.probe(client, majority: majority, in: self) }
@@ -59,13 +65,45 @@ extension Simulator {
         checkMinority()
         checkProgress(of: majority)
         checkSafeQuorum()
+        if let majority { checkObservers(beside: majority) }
+    }
+
+    /// An ensemble that served before a handover serves after it, however many faults it has. Only a
+    /// fault that is too recent for the leader to know of excuses it.
+    private func checkHandOver() {
+        guard let since = availability.handedOverAt else { return }
+        if members.contains(where: { $0.role == .leading })
+            || since - availability.changedAt < Self.noticeTime
+        {
+            availability.handedOverAt = nil
+        } else if now - since > Self.progressLimit {
+            fail(.handOverKeepsServing, "a handover has left no leader: \(roles)")
+        }
+    }
+
+    /// Each faulty voter may cost an observer one timeout.
+    private func checkObservers(beside majority: [Int]) {
+        guard knobs.hasObserverMasters, !mayHaveTwoHistories, majority.count > 1 else { return }
+        let limit = Self.progressLimit * Int64(1 + checker.voters.count - majority.count)
+        let isSettled = majority.allSatisfy {
+            isServing(members[$0]) && now - (members[$0].server?.roleSince ?? now) > limit
+        }
+        guard isSettled, now - availability.changedAt > limit else { return }
+        for member in members where !member.isVoter && member.role == .looking {
+            guard let server = member.server, !server.hasMetLeader, now - server.roleSince > limit,
+                !machineFaults(of: member).contains(true),
+                checker.voters.allSatisfy({ areConnected(member.index, $0) })
+            else { continue }
+            fail(.observersFindAMaster, "\(member.id) has found no master: \(roles)")
+        }
     }
 
     /// Checks that the running voters elect a leader if they are a healthy quorum, and the absent
     /// and recovering voters together are not a quorum. Recovery may need a snapshot, so the limit
-    /// is generous.
+    /// is generous. The election of a handover has the shorter limit of `checkHandOver`.
     private func checkSafeQuorum() {
         guard now - availability.changedAt > 3 * Self.progressLimit, !mayHaveTwoHistories,
+            availability.handedOverAt == nil,
             !members.contains(where: { $0.role == .leading })
         else { return }
         let running = checker.voters.filter { members[$0].server != nil }
@@ -90,7 +128,7 @@ extension Simulator {
     private func machineFaults(of member: SimulatedMember) -> [Bool] {
         let ends = [
             member.diskStalledUntil, member.diskFaultsUntil, member.diskSlowUntil,
-            member.diskFullUntil,
+            member.diskFullUntil, member.directoryFullUntil,
             member.linkSlowUntil, member.portBlockedUntil,
         ]
         return ends.map { $0 > now } + [

@@ -74,6 +74,14 @@ package struct Violation: Hashable, Sendable {
         case lagIsBounded = "LagIsBounded"
         case disconnectedBeforeExpiry = "DisconnectedBeforeExpiry"
 
+        /// An observer that can reach a healthy follower finds a master.
+        case observersFindAMaster = "ObserversFindAMaster"
+
+        // Planned work.
+        case handOverKeepsServing = "HandOverKeepsServing"
+        /// A drain leaves no write applied without a reply.
+        case drainAnswersWrites = "DrainAnswersWrites"
+
         // Under load.
         case loadCausesNoElection = "LoadCausesNoElection"
 

@@ -35,6 +35,8 @@ struct ClientOperation {
     let floor: Zxid
     /// For a sync: the last committed zxid when it was sent.
     let committed: Zxid
+    /// The number of the last write that the client sent before this request.
+    var lastEarlierWrite = 0
 
     var isWrite: Bool {
         switch request {

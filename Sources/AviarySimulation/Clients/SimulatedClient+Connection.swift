@@ -115,10 +115,20 @@ extension SimulatedClient: WireClient {
         hasWrittenSince = false
     }
 
+    /// The writes that a drain has not answered were not applied, and never will be.
+    func checkDrain(_ simulator: Simulator) {
+        guard let first = pending.first, !isReadOnly else { return }
+        if simulator.checker.history.lastWrite(of: session) > first.lastEarlierWrite {
+            simulator.fail(.drainAnswersWrites, "a write of \(name) was applied without a reply")
+        }
+        // A local session's writes from an earlier connection may still commit.
+        if !asksForLocal { simulator.checker.history.settle(upTo: written, of: session) }
+    }
+
     func disconnected(_ simulator: Simulator) {
         simulator.note("\(name) is disconnected")
         if knobs.hasOnlyHiccups, phase == .established, let end = wire?[.acceptor],
-            simulator.live(end.node, end.life) != nil,
+            simulator.live(end.node, end.life) != nil, wire?.isDrained == false,
             pending.isEmpty || !hasLocalSession(in: simulator.checker.history.model)
         {
             simulator.fail(
@@ -153,7 +163,8 @@ extension SimulatedClient: WireClient {
     func ask(_ request: ClientOperation.Request, _ simulator: Simulator) {
         let operation = ClientOperation(
             xid: nextXid(), request: request, invokedAt: simulator.now,
-            floor: simulator.contract.lastWritten, committed: simulator.checker.history.last)
+            floor: simulator.contract.lastWritten, committed: simulator.checker.history.last,
+            lastEarlierWrite: exchange(&lastSentWrite, with: written))
         var frame = ByteBuffer()
         let start = frame.beginFrame()
         operation.write(to: &frame)

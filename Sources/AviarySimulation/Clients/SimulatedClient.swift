@@ -43,6 +43,7 @@ final class SimulatedClient {
     var lastSent: Int64 = 0
     var connectedAt: Int64 = 0
     private(set) var written = 0
+    var lastSentWrite = 0
     /// The ephemerals created in this session, if `ephemeralsPerSession` is set.
     private var ephemeralsMade = 0
     /// Whether a write was sent and acknowledged after the faults ended.

@@ -54,6 +54,9 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     case holdsWithoutLeader = "holds-without-leader"
     case trustsNegotiatedTimeout = "trusts-negotiated-timeout"
     case holdsLocalWrites = "holds-local-writes"
+    case handsOverBlindly = "hands-over-blindly"
+    case drainsWithoutReplies = "drains-without-replies"
+    case dialsSilentMasters = "dials-silent-masters"
 
     /// The rules of the protocol that this bug turns off.
     var safeguards: Set<Safeguard> {
@@ -72,6 +75,9 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .holdsWithoutLeader: [.searchLimit]
         case .trustsNegotiatedTimeout: [.loggedTimeout]
         case .holdsLocalWrites: [.localWrites]
+        case .handsOverBlindly: [.fitness]
+        case .drainsWithoutReplies: [.drainReplies]
+        case .dialsSilentMasters: [.masterOrder]
         default: []
         }
     }
@@ -125,6 +131,9 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
             "a member that is cut off holds its clients for as long as is safe"
         case .trustsNegotiatedTimeout:
             "a member holds a client beyond the bound of its logged timeout"
+        case .handsOverBlindly: "a leader hands over without asking whether the voters are fit"
+        case .drainsWithoutReplies: "a stopping member closes connections with writes in flight"
+        case .dialsSilentMasters: "an observer waits long for a master that has not voted"
         case .holdsLocalWrites: "a member holds a local session that has writes in flight"
         case .forgetsLeaderList:
             "a member assumes that its last leader had the voters that its file has now"

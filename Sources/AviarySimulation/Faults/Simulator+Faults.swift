@@ -22,6 +22,9 @@ extension Simulator {
             let member = members[(oneIn(2) ? leader : nil) ?? random.below(members.count)]
             return schedule(.drain(member.index, life: member.life), in: 0)
         }
+        if knobs.hasPriorities, knobs.realTimeouts, oneIn(8) {
+            return carryOut(.fill(.member(random.below(members.count)), for: faultEnd - now))
+        }
         if knobs.reordersSectors, oneIn(3) { return tearBatch() }
         if knobs.realTimeouts, oneIn(3) { return beginGrayFailure() }
         if knobs.syncsOften, oneIn(3), let leader { return depose(leader, until: faultEnd) }
@@ -49,6 +52,7 @@ extension Simulator {
         guard isServing, let leader, now + 4_000_000 < faultsEnd else { return }
         let victim = oneIn(4) ? random.below(members.count) : leader
         switch random.below(5) {
+        case 0 where knobs.drains && oneIn(2): carryOut(.drain(.member(victim)))
         case 0: carryOut(.stop(.member(victim), for: 3_000_000))
         case 1: pause(victim, until: now + 3_000_000)
         case 2: carryOut(.isolate(.member(victim), for: 1_000_000))

@@ -12,6 +12,7 @@ extension Simulator {
         guard isServing, let leader, members.allSatisfy({ $0.pausedUntil == nil }) else { return }
         let learner = (leader + 1 + random.below(members.count - 1)) % members.count
         switch random.below(4) {
+        case 0 where knobs.drains && oneIn(2): carryOut(.drain(.member(learner)))
         case 0: stop(learner)
         case 1: replaceDisk(of: learner, by: .empty)
         case 2: pauseAll(for: upTo(Self.maximumJointPause))
@@ -58,9 +59,10 @@ extension Simulator {
     }
 
     /// Checks that, in a load-only run, no member steps down or abandons an attempt to join once
-    /// the first leader serves.
+    /// the first leader serves. A handover must succeed at the first attempt.
     func checkUndisturbed(_ report: QuorumPeer.Report, of server: LiveServer) {
-        guard knobs.hasOnlyLoad, case .steppedDown(let reason) = report, now > 4 * knobs.tick
+        guard knobs.hasOnlyLoad, case .steppedDown(let reason) = report, now > 4 * knobs.tick,
+            !reason.isPlanned
         else { return }
         fail(.loadCausesNoElection, "\(members[server.member].id) steps down: \(reason)")
     }

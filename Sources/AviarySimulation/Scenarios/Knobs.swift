@@ -309,7 +309,7 @@ package struct Knobs: Sendable {
     /// Draws the settings and habits of an operator.
     mutating func drawMaintenance(_ random: inout SeededRandom) {
         retainsHistory = random.below(3) == 0
-        hasPriorities = random.below(3) > 0 && !hasOnlyLoad && !hasOnlyHiccups
+        hasPriorities = random.below(3) > 0
         drains = random.below(3) > 0
     }
 

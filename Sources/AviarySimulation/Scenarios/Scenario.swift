@@ -25,6 +25,8 @@ package struct Scenario: Sendable {
     enum Fault: Sendable {
         case crash(Target)
         case kill(Target)
+        case drain(Target)
+        case fill(Target, for: Int64)
         case backUp(Target)
         case damage(Target)
         case replaceDisk(Target, Simulator.Replacement)
@@ -139,6 +141,7 @@ extension Scenario.Fault {
         if words.count == 2, let target = Scenario.Target(words[1]) {
             switch words[0] {
             case "crash": self = .crash(target)
+            case "drain": self = .drain(target)
             case "kill": self = .kill(target)
             case "edit": self = .editList(target)
             case "copy": self = .backUp(target)
@@ -160,6 +163,7 @@ extension Scenario.Fault {
         case ("isolate", let target?) where words.count == 4: self = .isolate(target, for: time)
         case ("depose", let target?) where words.count == 4: self = .depose(target, for: time)
         case ("throttle", let target?) where words.count == 4: self = .throttle(target, for: time)
+        case ("fill", let target?) where words.count == 4: self = .fill(target, for: time)
         case ("mute", let target?) where words.count == 4: self = .mute(target, for: time)
         case ("stall", let target?) where words.count == 4: self = .stallDisk(target, for: time)
         case ("slow", let target?) where words.count == 4: self = .slowDisk(target, for: time)

@@ -7,6 +7,16 @@ extension Simulator {
         switch fault {
         case .crash(let target): if let index = find(target) { crash(index) }
         case .kill(let target): if let index = find(target) { kill(index) }
+        case .drain(let target):
+            if let index = find(target) {
+                schedule(.drain(index, life: members[index].life), in: 0)
+            }
+        case .fill(let target, let length):
+            guard let index = find(target) else { return }
+            note(
+                "\(members[index].id) has no room for new files until \(Journal.milliseconds(now + length))"
+            )
+            members[index].directoryFullUntil = now + length
         case .backUp(let target): if let index = find(target) { backUp(index) }
         case .replaceDisk(let target, let replacement):
             if let index = find(target) { replaceDisk(of: index, by: replacement) }

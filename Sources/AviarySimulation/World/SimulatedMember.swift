@@ -36,6 +36,8 @@ final class SimulatedMember {
     /// When the member last ran again after a pause.
     var resumedAt: Int64 = 0
     var diskFullUntil: Int64 = 0
+    /// The disk has no room for an election's files, but the preallocated log still has some.
+    var directoryFullUntil: Int64 = 0
     /// The time until which the link from the leader to this member is slow, and builds up a
     /// backlog.
     var linkSlowUntil: Int64 = 0

@@ -65,6 +65,7 @@ extension Simulator {
         send(outbox.bytes, from: .acceptor, on: wire)
         wire.wantsInput = outbox.wantsInput
         if outbox.next == .close {
+            wire.isDrained = outbox.isDrained
             clientLost(wire, server)
             close(wire, by: .acceptor)
         } else if outbox.bytes.readableBytes > 0, knobs.hasSlowClients,

@@ -14,6 +14,19 @@ extension Simulator {
         schedule(.disk(server.member, life: server.life), in: diskDelay(of: server))
     }
 
+    /// Like the real driver's probe of its directories.
+    func probeDisks(of member: SimulatedMember) {
+        guard let server = member.server, !member.isStopped(at: now), server.core.wantsDiskProbes
+        else { return }
+        let failsUntil = max(
+            member.directoryFullUntil, member.diskFullUntil, member.diskStalledUntil,
+            member.diskFaultsUntil)
+        let time = now < member.diskSlowUntil ? member.diskSlowness : Int64(knobs.diskDelay)
+        let event = QuorumPeer.Event.succession(
+            .disksProbed(syncMilliseconds: now < failsUntil ? nil : time / 1000))
+        step(server) { core, now, effects in core.step(.quorum(event), at: now, into: &effects) }
+    }
+
     private func diskDelay(of server: LiveServer) -> Int64 {
         let stall = members[server.member].diskStalledUntil - now
         let usual = oneIn(30) ? upTo(10 * Int64(knobs.diskDelay)) : upTo(Int64(knobs.diskDelay))
@@ -100,6 +113,7 @@ extension Simulator {
             try server.state.finishRecovery(in: &files)
             if isRepair { statistics[.repairs] += 1 }
         case .saveEpochs(let accepted, let current):
+            if now < members[server.member].directoryFullUntil { throw SimulatedDisk.fault }
             if sabotage != .losesEpochs {
                 try EpochFiles.save(accepted: accepted, current: current, in: &files)
             }

@@ -112,7 +112,6 @@ extension Simulator {
     /// One step of an orderly stop.
     func drain(_ server: LiveServer) {
         var isOver = false
-        availability.changedAt = now
         step(server) { core, now, effects in isOver = core.drain(at: now, into: &effects) }
         guard isOver else {
             return schedule(
@@ -257,12 +256,14 @@ extension Simulator {
         case .readOnlyBegun:
             note("\(id) serves clients that only read")
             statistics[.readOnlySpells] += 1
+        case .drainIncomplete(let count) where knobs.hasOnlyHiccups:
+            fail(.drainAnswersWrites, "\(id) stops with \(count) connections unanswered")
         case .treeFull: statistics[.fullTrees] += 1
         case .quorum(let report):
             note("\(id) reports \(report)")
             if case .handingOver = report {
                 statistics[.priorityHandOvers] += 1
-                availability.changedAt = now
+                availability.handedOverAt = now
             }
             judge(report, of: server)
             checkUndisturbed(report, of: server)

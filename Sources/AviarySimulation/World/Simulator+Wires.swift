@@ -237,6 +237,7 @@ extension Simulator {
         switch wire.purpose {
         case .client:
             if side == .initiator {
+                if wire.isDrained { (wire.client as? SimulatedClient)?.checkDrain(self) }
                 wire.client?.disconnected(self)
             } else if let server = live(wire[side].node, wire[side].life) {
                 clientLost(wire, server)

@@ -107,6 +107,8 @@ final class Wire {
     // At a server's end of a client's connection.
     var connection: ConnectionID?
     var wantsInput = true
+    /// See `Outbox.isDrained`.
+    var isDrained = false
     /// The size of the last write, while the socket is unwritable.
     var unsentBytes = 0
     /// The latest period in which the server received requests from the client without a long gap.

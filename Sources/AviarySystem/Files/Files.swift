@@ -102,7 +102,7 @@ package enum Files {
 
     /// Creates a file in the directory, writes to it, and discards it. Where the file system allows, it
     /// has no name, so that a program that is copying the directory sees no change.
-    package static func probe(directory: String) throws(Errno) {
+    package static func probe(directory: String, syncs: Bool) throws(Errno) {
         var file = Descriptor(rawValue: unsafe aviary_open_unnamed(directory))
         if file.rawValue < 0 {
             let path = "\(directory)/.probe"
@@ -111,6 +111,7 @@ package enum Files {
         }
         defer { file.close() }
         try file.write([0])
+        if syncs { try file.sync() }
     }
 
     package static func makeDirectory(_ path: String, mode: UInt32) throws(Errno) {

@@ -30,6 +30,9 @@ extension EnsembleView {
         for line in table.lines(emphasize: output.bold) { output.line(line) }
         for id in configuration.ids {
             if let waiting = self[id].waiting { output.line("server \(id): \(waiting)") }
+            if let reason = self[id].priorityObstacle {
+                output.line("leaderPriority is waiting: \(reason)")
+            }
             if let problem = self[id].diskProblem {
                 output.line(output.bad("server \(id) \(problem)"))
             }
@@ -83,6 +86,7 @@ extension EnsembleView {
             }
             if let waiting = status.waiting { json.add("waiting", waiting) }
             if let problem = status.diskProblem { json.add("diskProblem", problem) }
+            if let reason = status.priorityObstacle { json.add("priorityWaiting", reason) }
             if let time = status.roundTripMilliseconds { json.add("roundTripMilliseconds", time) }
             json.add("peers", member.peersText)
             json.add("clients", member.clientsText)

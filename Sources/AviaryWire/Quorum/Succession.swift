@@ -37,6 +37,8 @@ package struct Candidacy: Hashable, Sendable {
     package var isStopping = false
     /// Whether its clients, and those of its observers, would stay connected through an election.
     package var keepsClients = true
+    /// Release 0.6.0 neither sends nor reads this.
+    package var disks = DiskFitness.fit
 
     package init() {}
 
@@ -45,6 +47,9 @@ package struct Candidacy: Hashable, Sendable {
         priorities = try reader.readLong()
         isStopping = try reader.readBool()
         keepsClients = try reader.readBool()
+        if reader.remaining > 0 {
+            disks = DiskFitness(rawValue: try reader.readInt()) ?? .unwritable
+        }
     }
 
     var packet: QuorumPacket {
@@ -52,6 +57,12 @@ package struct Candidacy: Hashable, Sendable {
         packet.data?.writeInteger(priorities)
         packet.data?.writeBool(isStopping)
         packet.data?.writeBool(keepsClients)
+        packet.data?.writeInteger(disks.rawValue)
         return packet
     }
+}
+
+/// Whether a member's disks would get it through an election, which needs new files and several syncs in a row.
+package enum DiskFitness: Int32, Hashable, Sendable {
+    case fit, slow, unwritable
 }

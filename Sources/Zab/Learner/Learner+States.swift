@@ -5,10 +5,8 @@ import DequeModule
 extension Learner {
     /// The attempts to connect. A learner may reconnect until it serves.
     struct Dial: Sendable {
-        /// The servers to connect to, in rotation. Each observer starts with a different observer
-        /// master. The list includes the leader, which does not listen on the observer master port,
-        /// because an observer cannot know in advance which voter leads.
-        let masters: [ServerID]
+        /// Nil if this learner connects to the leader.
+        var masters: MasterRotation?
         /// The round in which the leader was elected.
         let round: Int64
         let deadline: Instant

@@ -103,9 +103,10 @@ struct Learner: Sendable {
         self.leader = leader
         isObserver = membership.isObserver
         link = lastLink
+        let voters = membership.committed.voters
         let masters =
-            membership.isObserver && settings.usesObserverMasters
-            ? membership.committed.voters : [leader]
+            membership.isObserver && settings.usesObserverMasters && voters != [leader]
+            ? MasterRotation(voters, under: leader, election.peers) : nil
         let ticks = settings.connectToLearnerMasterLimit
         let startupLimit = settings.startupLimit(afterFailures: failures)
         silenceDeadline = now.adding(
@@ -117,14 +118,14 @@ struct Learner: Sendable {
         synchronization = Synchronization(
             vote: election.vote, failures: failures, silenceLimit: startupLimit,
             catchUp: CatchUp(since: now))
-        if masters == [leader], !election.peers.isLegacy(leader) {
+        if masters == nil, !election.peers.isLegacy(leader) {
             capabilities = election.peers.capabilities[leader] ?? .apache
             silenceDeadline = min(silenceDeadline, now.adding(milliseconds: startupLimit))
         }
         if delay > 0 {
             dial.retryAt = now.adding(milliseconds: delay)
         } else {
-            connect(into: &effects)
+            dialNext(at: now, into: &effects)
         }
     }
 
@@ -151,13 +152,37 @@ struct Learner: Sendable {
 
     // MARK: Connection
 
+    /// An observer moves on to another master, and gives one that runs Aviary as long as a leader.
+    private mutating func dialNext(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
+        let isOrdered = settings.applies(.masterOrder)
+        let includesSilent = dial.promptDeadline <= now || !isOrdered
+        let turn = UInt64(bitPattern: settings.server.rawValue) &+ link.rawValue &+ 1
+        dial.masters?.choose(turn: turn, includesSilent: includesSilent)
+        if let masters = dial.masters, isOrdered {
+            capabilities = masters.capabilities ?? .apache
+            let limit = now.adding(milliseconds: synchronization.silenceLimit)
+            silenceDeadline =
+                masters.capabilities?.hasHeartbeats == false
+                ? dial.deadline : min(dial.deadline, limit)
+        }
+        connect(into: &effects)
+    }
+
     private mutating func connect(into effects: inout [QuorumPeer.Effect]) {
-        let masters = dial.masters
         dial.attempts += 1
         dial.retryAt = nil
         link = LinkID(link.rawValue + 1)
-        let turn = UInt64(bitPattern: settings.server.rawValue) &+ link.rawValue
-        effects.append(.connect(to: masters[Int(turn % UInt64(masters.count))], link))
+        effects.append(.connect(to: dial.masters?.current ?? leader, link))
+    }
+
+    /// A master that has not answered gives way to the next. A new election could choose the same one again.
+    private mutating func timedOut(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
+        guard stage == .connecting || stage == .introduced, now < dial.deadline,
+            dial.masters?.dropCurrent() == true
+        else { return stepDown(.leaderSilent) }
+        effects.append(.disconnectLeader(link))
+        stage = .connecting
+        dialNext(at: now, into: &effects)
     }
 
     mutating func connected(
@@ -187,6 +212,8 @@ struct Learner: Sendable {
             dial.isLeaderReachable || dial.attempts < settings.leaderConnectAttempts
         else { return stepDown(.leaderLost) }
         self.dial.retryAt = now.adding(milliseconds: settings.leaderConnectDelay)
+        // The limit was that of one master.
+        if dial.masters != nil { silenceDeadline = dial.deadline }
     }
 
     mutating func receiveVote(
@@ -198,6 +225,7 @@ struct Learner: Sendable {
         {
             wasHeard(Instant(milliseconds: echo.time), at: now)
         }
+        dial?.masters?.record(vote, from: server)
         guard vote.state == .looking else { return }
         if let dial, server == leader, stage == .connecting || stage == .introduced {
             // A leader that votes for another server, or has begun a later round, will not answer.
@@ -207,7 +235,7 @@ struct Learner: Sendable {
             if isLeaderStalled(at: now, durable), canElect(with: server, vote, durable) {
                 stepDown(.leaderStalled)
             }
-        } else if let dial, capabilities.hasHeartbeats, vote.leader == server {
+        } else if let dial, dial.masters == nil, capabilities.hasHeartbeats, vote.leader == server {
             // Another voter is ready for a new election, so waiting longer may hold up a quorum.
             silenceDeadline = min(silenceDeadline, dial.promptDeadline)
         }
@@ -272,9 +300,9 @@ struct Learner: Sendable {
         if isLinkPaused { renewSilenceDeadline(at: now) }
         observerMaster?.deadlinePassed(at: now, into: &effects)
         if let retryAt = dial?.retryAt, retryAt <= min(now, silenceDeadline) {
-            connect(into: &effects)
+            dialNext(at: now, into: &effects)
         } else if silenceDeadline <= now {
-            stepDown(.leaderSilent)
+            timedOut(at: now, into: &effects)
         } else if let nextHeartbeat, nextHeartbeat <= now {
             self.nextHeartbeat = now.adding(milliseconds: settings.pingInterval)
             if let progress = synchronization?.catchUp.progress {

@@ -14,6 +14,9 @@ struct SuccessionPlanner: Sendable {
     private let settings: QuorumSettings
     private(set) var backoff = HandOverBackoff()
     var isStopping = false
+    private var disks = DiskFitness.fit
+    /// As of a leader's last review.
+    private(set) var obstacle: HandOverObstacle?
     private var termStart = Instant(milliseconds: 0)
     /// Whether the current leader is one that the priorities ask for.
     private var isLeaderPreferred = false
@@ -30,9 +33,14 @@ struct SuccessionPlanner: Sendable {
 
     mutating func beginTerm(of leader: ServerID, among voters: [ServerID], at now: Instant) {
         let isBest = priorities.best(of: voters).contains(leader)
+        obstacle = nil
         if isBest { backoff.suspendedUntil = now }
         isLeaderPreferred = isBest || priorities[leader] > 0 && announced.contains(leader)
         (termStart, announced, followers, heardAt) = (now, [], [:], [:])
+    }
+
+    mutating func noteDisks(syncMilliseconds: Int64?) {
+        disks = syncMilliseconds.map { $0 > settings.fitSyncLimit ? .slow : .fit } ?? .unwritable
     }
 
     /// An operator has chosen another leader.
@@ -67,6 +75,7 @@ struct SuccessionPlanner: Sendable {
         candidacy.reachable = heardAt.keys.sorted().filter { isRecent(heardAt[$0], at: now) }
         (candidacy.priorities, candidacy.isStopping) = (priorities.fingerprint, isStopping)
         candidacy.keepsClients = observers?.wouldKeepClients(at: now) ?? true
+        candidacy.disks = disks
         return candidacy
     }
 
@@ -97,7 +106,11 @@ struct SuccessionPlanner: Sendable {
     ) -> Bool {
         nextReview = now.adding(milliseconds: settings.silenceLimit / 3)
         noteTerm(at: now)
-        let fit = fitFollowers(of: leader, membership, at: now)
+        let voters = membership.verifier.voters
+        let unfitness = { [self] in self.unfitness(of: $0, under: leader, at: now) }
+        let fit = electableFollowers(of: leader, membership, at: now).filter {
+            unfitness($0) == nil
+        }
         for server in followers.keys.sorted() {
             let since = fit.contains(server) ? followers[server]?.fitSince ?? now : nil
             followers[server]?.fitSince = since
@@ -107,7 +120,15 @@ struct SuccessionPlanner: Sendable {
                 && followers[$0]?.fitSince ?? now
                     <= now.adding(milliseconds: -settings.priorityDelay)
         }
-        let successors = isHarmless(leader, membership, at: now) ? priorities.best(of: proven) : []
+        let risk = risk(ofElectionUnder: leader, membership, at: now)
+        let successors = risk == nil ? priorities.best(of: proven) : []
+        let preferred = voters.filter { priorities[$0] > priorities[settings.server] }
+        obstacle = (preferred.first(where: fit.contains) ?? preferred.first).map { successor in
+            let pause = backoff.milliseconds(after: now)
+            if pause > 0 { return .paused(milliseconds: pause) }
+            return unfitness(successor) ?? risk
+                ?? (fit.contains(successor) ? .unproven(successor) : .notElectable(successor))
+        }
         if announced.contains(where: successors.contains) {
             effects.append(.report(.handingOver(to: announced)))
             return true
@@ -123,7 +144,7 @@ struct SuccessionPlanner: Sendable {
         of leader: Leader, _ membership: Membership, at now: Instant,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        let fit = priorities.best(of: fitFollowers(of: leader, membership, at: now))
+        let fit = priorities.best(of: electableFollowers(of: leader, membership, at: now))
         let others = membership.verifier.voters.filter { $0 != settings.server }
         announce(fit.isEmpty ? others : fit, by: leader, at: now, into: &effects)
     }
@@ -142,7 +163,7 @@ struct SuccessionPlanner: Sendable {
     }
 
     /// The followers that may lead, keep up, and hear from all others.
-    private func fitFollowers(of leader: Leader, _ membership: Membership, at now: Instant)
+    private func electableFollowers(of leader: Leader, _ membership: Membership, at now: Instant)
         -> [ServerID]
     {
         let answering = leader.voters(in: membership).filter { candidacy(of: $0, at: now) != nil }
@@ -157,6 +178,40 @@ struct SuccessionPlanner: Sendable {
                     $0.server == handler.server || candidacy.reachable.contains($0.server)
                 }
         }.map(\.server)
+    }
+
+    /// Nil if this voter would get through an election promptly.
+    private func unfitness(of voter: ServerID, under leader: Leader, at now: Instant)
+        -> HandOverObstacle?
+    {
+        guard settings.applies(.fitness) else { return nil }
+        var disks = disks
+        if voter != settings.server {
+            guard let handler = leader.handlers.first(where: { $0.server == voter }),
+                leader.isInSync(handler, at: now), let candidacy = candidacy(of: handler, at: now),
+                !candidacy.isStopping
+            else { return .notInSync(voter) }
+            disks = candidacy.disks
+        }
+        return switch disks {
+        case .fit: nil
+        case .slow: .slowDisk(voter)
+        case .unwritable: .unwritableDisk(voter)
+        }
+    }
+
+    /// An optional election needs all voters fit, or the fit ones must be a quorum without any one of them.
+    private func risk(ofElectionUnder leader: Leader, _ membership: Membership, at now: Instant)
+        -> HandOverObstacle?
+    {
+        let voters = membership.verifier.voters
+        let reasons = voters.map { unfitness(of: $0, under: leader, at: now) }
+        let fit = zip(voters, reasons).filter { $1 == nil }.map(\.0)
+        let hasSpare = voters.allSatisfy { lost in
+            membership.verifier.isQuorum(fit.filter { $0 != lost })
+        }
+        if !hasSpare, let reason = reasons.compactMap(\.self).first { return reason }
+        return isHarmless(leader, membership, at: now) ? nil : .wouldDisconnect
     }
 
     /// Whether an election would be quick, and disconnect no client. All followers must have the same

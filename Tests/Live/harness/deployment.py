@@ -223,6 +223,8 @@ class DeploymentCase(unittest.TestCase):
         if not self.has_delayed:
             # Rules for packets to the clients must precede the rule for local addresses.
             ip("rule add pref 1000 lookup local", "rule del pref 0")
+            # The kernel would drop a packet that it forwards after it has matched it to a local socket.
+            pathlib.Path("/proc/sys/net/ipv4/ip_early_demux").write_text("0")
             self.has_delayed = True
         with DelayLine(seconds) as line:
             table = DELAY_ROUTES + socket.if_nametoindex(line.name)

@@ -1,11 +1,14 @@
 import java.util.Scanner;
+import java.util.concurrent.Semaphore;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.retry.RetryNTimes;
 import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException;
+import org.apache.zookeeper.ZooDefs;
+import org.apache.zookeeper.ZooKeeper;
 
-/** HOSTS: runs each line `create [-e] PATH` once, and answers as `aviary shell` does. */
+/** HOSTS: runs the lines that writer.py takes. */
 public class CuratorWriter {
     public static void main(String[] arguments) throws Exception {
         // The tracker would move the client to the plaintext ports in the members' lines.
@@ -15,6 +18,11 @@ public class CuratorWriter {
         client.blockUntilConnected();
         for (Scanner input = new Scanner(System.in); input.hasNextLine();) {
             String[] words = input.nextLine().split(" ");
+            if (words[0].equals("pipeline")) {
+                pipeline(client.getZookeeperClient().getZooKeeper(), Integer.parseInt(words[1]),
+                        Integer.parseInt(words[2]), words[3]);
+                continue;
+            }
             CreateMode mode = words[1].equals("-e") ? CreateMode.EPHEMERAL : CreateMode.PERSISTENT;
             try {
                 System.out.println("Created " + client.create().withMode(mode).forPath(words[words.length - 1]));
@@ -23,5 +31,20 @@ public class CuratorWriter {
             }
         }
         client.close();
+    }
+
+    private static void pipeline(ZooKeeper zk, int window, int count, String prefix) throws InterruptedException {
+        Semaphore slots = new Semaphore(window);
+        StringBuffer failed = new StringBuffer("Failed:");
+        for (int number = 0; number < count; number++) {
+            slots.acquire();
+            zk.create(prefix + number, new byte[0], ZooDefs.Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT,
+                    (code, path, context, name) -> {
+                        if (code != 0) failed.append(" ").append(context);
+                        slots.release();
+                    }, number);
+        }
+        slots.acquire(window);
+        System.out.println(failed);
     }
 }

@@ -37,6 +37,23 @@ class AllClear(ToolCase):
         harness.wait_until(lambda: bulk.monitored(server, "data_dir_writable"), 60)
         self.doctor(0, server.hosts, "stalled-writes")
 
+    def test_members_that_cannot_write_in_an_election_serve_again_once_they_can(self):
+        ensemble = self.ensemble()
+        leader = ensemble.leader()
+        others = [member for member in ensemble.members if member is not leader]
+        for member in others:
+            member.terminate()
+            member.template = f"{shlex.join(UNPRIVILEGED)} {harness.DEFAULT}"
+            member.spawn()
+            ensemble.wait_until_serving([member])
+        for member in others:
+            (member.data / "version-2").chmod(0o500)
+        leader.kill()
+        harness.wait_until(lambda: any("Log: Permission denied" in member.words("wait") for member in others), 60)
+        for member in others:
+            (member.data / "version-2").chmod(0o700)
+        ensemble.wait_until_serving(others)
+
     def test_a_member_that_is_down_is_not_examined_and_one_without_a_quorum_describes_itself(self):
         ensemble = self.ensemble()
         first, second, last = ensemble.members

@@ -4,6 +4,7 @@ import contextlib
 import re
 import subprocess
 import threading
+import time
 
 import harness
 from harness import operations, rawclient
@@ -45,8 +46,47 @@ class Draining(DeploymentCase):
             applied = sum(name.startswith(prefix) for name in hosts[2].nodes())
             self.assertEqual(applied, writer.acknowledged, prefix)
 
+    def test_a_drain_waits_for_a_writer_that_pauses_but_not_for_a_reader(self):
+        host = self.deploy()[1]
+        reader, writer = host.client(), host.client()
+        writer.send(*operations.create("/written"))
+        wait(lambda: "written" in children(reader), "the write")
+        host.process.terminate()
+        self.assertEqual(b"", reader.socket.recv(1))
+
+        def keep_sending(client):
+            for _ in range(3):
+                time.sleep(0.1)
+                client.send(*operations.create("/late"))
+
+        keep_sending(writer)
+        self.assertRaises(OSError, keep_sending, reader)
+        self.assertEqual(rawclient.OK, writer.receive().error)
+        writer.abandon()
+        self.assertEqual(0, host.process.wait(60))
+
 
 class Priority(DeploymentCase):
+    def test_a_priority_waits_for_a_fit_successor_and_a_spare_voter_and_says_so(self):
+        preferred, *others = self.hosts
+        for host in self.hosts:
+            host.configure(self.hosts, f"leaderPriority={preferred.number}:10")
+        leader, other = self.start(*others)
+        self.start(preferred)
+
+        def wait_for_reason(reason):
+            wait(lambda: reason in self.aviary("ensemble", "status", "--server", leader.hosts).stdout.decode(), reason)
+
+        preferred.disk.become(sync_milliseconds=300)
+        wait_for_reason("the disk of server 1 is too slow")
+        preferred.disk.become(sync_milliseconds=60)
+        other.kill()
+        wait_for_reason(f"server {other.number} is down")
+        time.sleep(35)
+        self.assertNotIn("handing over", leader.log_text())
+        self.start(other)
+        self.new_leader(preferred)
+
     def test_the_lead_moves_to_the_preferred_voter_and_a_transfer_suspends_that(self):
         preferred, *others = self.hosts
         for host in self.hosts:

@@ -29,7 +29,8 @@ class Runbooks(unittest.TestCase):
 
     def test_the_table_quotes_the_literal_messages_of_the_servers_warnings_and_errors(self):
         quoted = re.findall(r"`([^`]+)`", manual.section("operate.md", "Emergencies"))
-        level = r'(?:logger\.|notes\.|findings\.|  )(?:warning|error)\(|\blog\(\s*[^"\n]*(?:\.warning|\.level\(|levelFor)[^"\n]*,'
+        level = r'(?:logger\.|notes\.|findings\.|  )(?:warning|error)\('
+        level += r'|\blog\(\s*[^"\n]*(?:\.warning|\.level\(|levelFor)[^"\n]*,'
         call = rf'(?:{level})\s*(?:"""\s*|(?:\w+\s+\? )?")([^"\s]+ [^"]+)'
         folders = ("AviaryServer", "AviaryStorage/Recovery", "AviaryStorage/Startup")
         files = [file for folder in folders for file in (harness.ROOT / "Sources" / folder).rglob("*.swift")]
