@@ -4,7 +4,8 @@ import Testing
 
 @testable import AviaryServer
 
-@Suite(.unit) struct RepeatLimitTests {
+@Suite(.unit)
+struct RepeatLimitTests {
     @Test func `a flood is counted, and hides no other message`() {
         var limit = RepeatLimit()
         let flood = RepeatLimit.Message(level: .error, text: "same id")

@@ -2,7 +2,8 @@ import AviaryText
 import TestSupport
 import Testing
 
-@Suite(.unit) struct TimeFormatTests {
+@Suite(.unit)
+struct TimeFormatTests {
     @Test(arguments: [
         "Fri Jan  1 06:24:20 PM UTC 2027", "Fri 01 Jan 2027 06:24:20 PM UTC",
         "Fri 2027-01-01 18:24:20 UTC",

@@ -13,8 +13,11 @@ package enum StandaloneInterlude {
     ) throws(StorageError) {
         guard try files.contains(EpochFiles.member) else { return }
         if try !files.contains(name) { try files.replace(name, with: last.hexadecimal) }
-        // A restore writes a member's files, in case the data is for one. Only a member that has run adds its membership.
-        if try files.contains(HistoryFile.name), try !files.contains(StoredMembership.name) {
+        // A restore writes a member's files, in case the data is for one, with a single late epoch. A
+        // member that runs on them adds the next, and a new ensemble begins with epoch 1.
+        if let summary = try LineageFile.load(last: last, in: files), summary.committed.beginsEpoch,
+            summary.lineage.epochs.count == 1, summary.committed.epoch > 1
+        {
             return
         }
         notes.warning(
