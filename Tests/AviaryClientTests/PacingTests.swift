@@ -79,7 +79,12 @@ struct PacingTests {
     @Test
     mutating func `the window grows while replies are prompt, and shrinks when they are late`() {
         submit(Self.read, times: 1000)
-        #expect(rounds(10, 10, 3000, 3000) == [1, 15, 225, 1])
+        #expect(rounds(50, 50, 3000, 3000) == [1, 15, 225, 1])
+    }
+
+    @Test mutating func `the window only doubles on a short link, even after a slow reply`() {
+        submit(Self.read, times: 1000)
+        #expect(rounds(49, 200, 49, 3000, 3000) == [1, 2, 4, 8, 1])
     }
 
     @Test mutating func `a held request times out only once the server stops answering`() {

@@ -7,12 +7,17 @@ import NIOEmbedded
 final class Cable: ChannelOutboundHandler, @unchecked Sendable {
     typealias OutboundIn = ByteBuffer
 
+    private static let segmentBytes = 32 << 10
+
     let connection: SimulatedEnsemble.Connection
     /// Called for each request. Returns true to lose all further replies.
     var losesReply: (OpCode) -> Bool = { _ in false }
     var losesEvents = false
     /// Added to everything that the client receives.
     var delay = TimeAmount.zero
+    /// The bandwidth towards the client; nil for no limit.
+    var bytesPerSecond: Int?
+    private var busyUntil = NIODeadline.distantPast
     private var underWay: [SimulatedEnsemble.Connection.Event] = []
     private var isMuted = false
     private let loop: SimulatedLoop
@@ -34,12 +39,28 @@ final class Cable: ChannelOutboundHandler, @unchecked Sendable {
         let promise = loop.makePromise(of: (any Channel).self)
         opening = promise
         connection.handler = { [self] event in
-            if delay == .zero { return loop.add { self.handle(event) } }
-            underWay.append(event)
-            _ = loop.scheduleTask(in: delay) { self.handle(self.underWay.removeFirst()) }
+            if delay == .zero, bytesPerSecond == nil { return loop.add { self.handle(event) } }
+            guard case .received(var bytes) = event, let bytesPerSecond else {
+                return carry(event, taking: .zero)
+            }
+            while case let count = min(bytes.readableBytes, Self.segmentBytes), count > 0,
+                let segment = bytes.readSlice(length: count)
+            {
+                carry(
+                    .received(segment), taking: TimeAmount(Duration.seconds(count) / bytesPerSecond)
+                )
+            }
         }
         _ = loop.scheduleTask(in: limit) { if self.opening != nil { self.handle(.closed) } }
         return promise.futureResult
+    }
+
+    private func carry(_ event: SimulatedEnsemble.Connection.Event, taking time: TimeAmount) {
+        busyUntil = max(busyUntil, loop.now) + time
+        underWay.append(event)
+        _ = loop.scheduleTask(deadline: busyUntil + delay) {
+            self.handle(self.underWay.removeFirst())
+        }
     }
 
     /// Closes the connection, which the client notices at once.

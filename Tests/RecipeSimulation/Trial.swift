@@ -31,6 +31,8 @@ final class Trial: @unchecked Sendable {
     var cutOffMembers: Set<Int> = []
     /// The round trip that is added to each member's link.
     var delays: [Int: Duration] = [:]
+    /// The bandwidth towards each member whose link is narrow.
+    var bytesPerSecond: [Int: Int] = [:]
     var faultsLeft = 0
     var repliesToLose = 0
 
@@ -220,6 +222,7 @@ final class Trial: @unchecked Sendable {
     private func connect(_ number: Int, to server: Int, _ loop: SimulatedLoop) -> Cable {
         let cable = Cable(ensemble.connect(client: number, to: server), loop)
         cable.delay = TimeAmount(delays[number, default: .zero])
+        cable.bytesPerSecond = bytesPerSecond[number]
         cable.losesEvents = bug == .losesEvents
         cable.losesReply = { [weak self] code in self?.losesReply(to: code, of: number) ?? false }
         cables[number] = cable

@@ -2,11 +2,12 @@ import AviaryRecipes
 import Glibc
 
 let usage = """
-    usage: RecipeSimulation [RECIPE | SCENARIO | --scenarios] [--seed NUMBER] [--count NUMBER]
-                            [--mistake MISTAKE] [--trace]
+    usage: RecipeSimulation [RECIPE | SCENARIO | --scenarios | --pacing] [--seed NUMBER]
+                            [--count NUMBER] [--mistake MISTAKE] [--trace]
     Runs recipes in a world where a seed decides everything: all of them, or one.
       recipes:   \(Recipe.all.map(\.name).joined(separator: ", "))
       scenarios: \(Recipe.scenarios.map(\.name).joined(separator: ", "))
+      pacing:    \(PacingTable.scenarios.map(\.name).joined(separator: ", "))
       mistakes:  \(InjectedBug.allCases.map(\.rawValue).joined(separator: ", "))
     Exit status: 0 nothing was violated; 1 something was; 2 wrong use.
 
@@ -33,6 +34,7 @@ var words = CommandLine.arguments.dropFirst()
 while let word = words.popFirst() {
     switch word {
     case "--scenarios": recipes = Recipe.scenarios
+    case "--pacing": recipes = PacingTable.scenarios
     case "--trace": isTraced = true
     case "--seed", "--count":
         guard let number = words.popFirst().flatMap(UInt64.init) else { leave(usage) }
@@ -41,7 +43,7 @@ while let word = words.popFirst() {
         bug = words.popFirst().flatMap(InjectedBug.init)
         if bug == nil { leave(usage) }
     default:
-        recipes = (Recipe.all + Recipe.scenarios).filter { $0.name == word }
+        recipes = (Recipe.all + Recipe.scenarios + PacingTable.scenarios).filter { $0.name == word }
         if recipes.isEmpty { leave(usage) }
     }
 }

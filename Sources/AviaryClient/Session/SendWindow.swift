@@ -28,14 +28,19 @@ struct SendWindow: Sendable {
 
     /// A request and its reply of less than this take no noticeable time to transfer.
     static let smallExchangeBytes = 4096
-    /// A prompt reply of unknown size admits as many more as would make this many bytes, up to a limit,
-    /// since the next may be larger.
+    /// Below this round trip, the limit on unsized replies only doubles. That costs little time there,
+    /// while faster growth risks the lock if large replies follow. `RecipeSimulation --pacing` shows both sides.
+    private static let expensiveRoundTrip = TimeAmount.milliseconds(50)
+    /// Where round trips are expensive, a prompt reply of unknown size admits as many more as would make
+    /// this many bytes, up to a limit, since the next may be larger.
     private static let unsizedGrowth = (bytes: 16 << 10, limit: 14)
     /// A reply that has hardly queued widens a full window by this many times its size.
     private static let idleLinkGrowth = 3
 
     /// The time of the last small exchange on an idle connection, or of any faster one since.
     var roundTrip = TimeAmount.zero
+    /// Unlike `roundTrip`, it does not rise when the server pauses.
+    private var fastestRoundTrip = TimeAmount.nanoseconds(.max)
     private(set) var lastPromptReply = NIODeadline.distantPast
     private var inFlight = Load()
     /// The load that was answered promptly in the current interval, and in the one before it.
@@ -79,13 +84,17 @@ struct SendWindow: Sendable {
         advance(to: now, interval: roundTrip + allowance)
         inFlight.add(load, times: -1)
         roundTrip = min(roundTrip, now - sentAt)
+        fastestRoundTrip = min(fastestRoundTrip, now - sentAt)
         let delay = now - sentAt - roundTrip
         guard delay <= allowance else { return }
         lastPromptReply = now
         let bytesGrowth =
             isLimiting && delay < roundTrip && delay * 8 < allowance ? Self.idleLinkGrowth : 1
-        let countGrowth = min(
-            1 + Self.unsizedGrowth.bytes / max(1, replyBytes), Self.unsizedGrowth.limit)
+        let countGrowth =
+            fastestRoundTrip < Self.expensiveRoundTrip
+            ? 1
+            : min(
+                1 + Self.unsizedGrowth.bytes / max(1, replyBytes), Self.unsizedGrowth.limit)
         delivered.current.add(
             Load(
                 requestBytes: load.requestBytes * bytesGrowth, replyBytes: replyBytes * bytesGrowth,

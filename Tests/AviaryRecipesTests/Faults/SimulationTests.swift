@@ -66,6 +66,14 @@ struct SimulatedTimeTests {
     }
 }
 
+@Suite(.long)
+struct SimulatedLinkTests {
+    @Test func `a holder's reads pass on every link, within the manual's limits`() async throws {
+        let (text, isWell) = try await simulate("--pacing")
+        #expect(isWell, "\(text)")
+    }
+}
+
 private let program = Bundle.main.executableURL?.deletingLastPathComponent()
     .appendingPathComponent("RecipeSimulation")
 
