@@ -6,8 +6,8 @@ extension ZooKeeper {
     /// Ends the session once nothing relies on its nodes any more.
     ///
     /// It refuses new lock holders, leaders and members, cancels their bodies and their waits, and closes
-    /// the session when those have ended. Meanwhile, requests fail with `.closed` instead of waiting for
-    /// a connection. If a body is still running after one session timeout, the client logs it and
+    /// the session when those have ended. Without a connection, the client tries each server once more,
+    /// and then fails requests with `.closed`. If a body is still running after one session timeout, the client logs it and
     /// drops the connection, so its nodes stay until the session expires.
     ///
     /// A body that ends its own session calls ``close()`` instead, since this would wait for it.
@@ -49,7 +49,7 @@ extension Driver {
         // A cancellation handler must not resume or cancel other tasks, so the event loop does.
         loop.execute { [self] in
             let timeout = enter { session in
-                session.drain()
+                session.beginDraining(at: .now())
                 return session.negotiatedTimeout
             }
             let limit = loop.scheduleTask(in: timeout) { self.abandon() }

@@ -86,6 +86,7 @@ extension ClientSession {
             failSent(.connectionLost)
             hosts.failed(origins.explain(failure))
         }
+        continueDraining(at: now)
         phase = .waiting(until: now + hosts.pause(using: &random))
     }
 
@@ -125,6 +126,7 @@ extension ClientSession {
         phase = .connected
         hosts.succeeded()
         cutOffSince = nil
+        if drain != nil { drain = .connected }
         if isReadOnly {
             enter(.readOnly)
             beginProbing(at: now)

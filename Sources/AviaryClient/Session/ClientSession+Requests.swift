@@ -142,7 +142,7 @@ extension ClientSession {
     private func refusal(of operation: Operation, _ pacing: Pacing) -> (ClientError.Code, String?)?
     {
         if case .ended(let reason) = phase { return (reason, endingDetail) }
-        if closeDeadline != nil || isDraining && phase != .connected { return (.closed, nil) }
+        if closeDeadline != nil || drain == .unreachable { return (.closed, nil) }
         if pacing == .urgent { return nil }
         guard outstanding < settings.configuration.maximumOutstanding,
             queuedBytes + outbox.readableBytes <= settings.configuration.maximumQueuedBytes

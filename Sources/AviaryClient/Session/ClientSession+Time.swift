@@ -46,6 +46,7 @@ extension ClientSession {
         }
         consider(firstConnectionDeadline)
         consider(expiry)
+        consider(drainDeadline)
         switch phase {
         case .idle: break
         case .ended: return nil
@@ -65,6 +66,7 @@ extension ClientSession {
     /// Handles all deadlines that have passed. Calling it early is harmless.
     package mutating func timePassed(at now: NIODeadline) {
         timeOutRequests(at: now)
+        if let drainDeadline, now >= drainDeadline { stopWaitingForServer() }
         if let expiry, now >= expiry {
             end(.sessionExpired)
         } else if let firstConnectionDeadline, now >= firstConnectionDeadline {

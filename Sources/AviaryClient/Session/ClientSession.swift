@@ -66,8 +66,8 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var cutOffSince: NIODeadline?
     /// The deadline for closing the session; nil until closing starts.
     var closeDeadline: NIODeadline?
-    /// Whether requests fail instead of waiting for a connection, because the session is shutting down.
-    private(set) var isDraining = false
+    /// Nil until the session begins to shut down.
+    var drain: Drain?
     /// Whether a server has confirmed that the session is over.
     var isEndConfirmed = false
     /// A lower bound on the deadlines of all requests.
@@ -162,12 +162,6 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
             send(.closeSession, purpose: .closing, at: now)
         case .idle, .waiting, .connecting, .handshaking, .authenticating: end(.closed)
         }
-    }
-
-    /// Keeps the session alive for its last users, but lets none of them wait for a connection.
-    mutating func drain() {
-        isDraining = true
-        if phase != .connected { failQueued(.closed) }
     }
 
     /// Drops the connection without closing the session, whose nodes then stay until it expires.

@@ -93,6 +93,11 @@ package struct HostList: Sendable {
         return entry.chosen
     }
 
+    /// Whether each address has failed since the last success or `resetBackoff`.
+    var hasTriedAll: Bool { round > 0 }
+
+    mutating func resetBackoff() { failures = 0 }
+
     package mutating func succeeded() {
         failures = 0
         for index in entries.indices {
