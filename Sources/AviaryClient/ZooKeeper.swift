@@ -21,6 +21,7 @@ public final class ZooKeeper: Sendable {
     let driver: Driver
     let confirmations: Confirmations
     let pathLocks = PathLocks()
+    package let recipeNodes = RecipeNodes()
     let retriesReads: Bool
 
     /// - Parameters:

@@ -233,7 +233,7 @@ final class Trial: @unchecked Sendable {
     /// After a recipe has returned, its session owns nothing. Cleanup after a timeout may wait for a connection.
     func checkThatNothingIsHeld(by zk: ZooKeeper) async throws {
         for _ in 0..<100 {
-            if ensemble.ephemerals(of: zk.sessionID).isEmpty { return }
+            if ensemble.ephemerals(of: zk.sessionID).isEmpty, zk.recipeNodes.isEmpty { return }
             try await zk.withRetries { try await zk.sync() }
             try await Task.sleep(for: .milliseconds(20))
         }

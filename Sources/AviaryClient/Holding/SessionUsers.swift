@@ -7,12 +7,18 @@ package final class SessionUsers: Sendable {
         var lastNumber: UInt64 = 0
         var isStopping = false
         var whenIdle: (@Sendable () -> Void)?
+
+        mutating func add(_ name: String, stop: @escaping @Sendable () -> Void) -> UInt64 {
+            lastNumber += 1
+            users[lastNumber] = (name, stop)
+            return lastNumber
+        }
     }
 
     private let state = Mutex(State())
 
     package var isStopping: Bool { state.withLock { $0.isStopping } }
-    package var names: [String] { state.withLock { $0.users.values.map(\.name) }.sorted() }
+    package var names: [String] { state.withLock { Set($0.users.values.map(\.name)) }.sorted() }
 
     /// Registers a user until `leave` is called with the result.
     ///
@@ -23,10 +29,18 @@ package final class SessionUsers: Sendable {
     {
         try state.withLock { state throws(ClientError) in
             if state.isStopping { throw ClientError(.closed) }
-            state.lastNumber += 1
-            state.users[state.lastNumber] = (name, stop)
-            return state.lastNumber
+            return state.add(name, stop: stop)
         }
+    }
+
+    /// Makes a shutdown wait for `work`, without refusing or stopping it. This keeps the session open
+    /// from a body's end until its cleanup is done.
+    package func delayingShutdown<Value>(_ name: String, _ work: () async throws -> Value)
+        async rethrows -> Value
+    {
+        let number = state.withLock { $0.add(name) {} }
+        defer { leave(number) }
+        return try await work()
     }
 
     package func leave(_ number: UInt64) {

@@ -49,6 +49,7 @@ public struct DoubleBarrier: Sendable {
         } discard: {
             try await zk.release(own, czxid: nil)
         }
+        defer { zk.recipeNodes.remove(own, czxid: nil) }
         do {
             let result = try await zk.using(path) {
                 try await supervised(body) { try await zk.untilSessionEnds() }

@@ -39,7 +39,7 @@ extension ZooKeeper {
     /// How long after its timeout a call keeps waiting for the server to answer.
     private static let timeoutGrace = Duration.milliseconds(500)
     /// Longer timeouts could overflow the clock, and are treated as unlimited.
-    private static let maximumTimeout = Duration.seconds(Int32.max)
+    static let maximumTimeout = Duration.seconds(Int32.max)
 
     /// Runs `work`, and cancels it when the timeout elapses. If no server responds, the cleanup
     /// continues in the background.

@@ -27,16 +27,18 @@ public struct Rendezvous<Info: Sendable>: Sendable {
         @_inheritActorContext _ body: @escaping @Sendable () async throws -> Result
     ) async throws -> Result {
         let node = try await zk.createOwn(path, parents: .persistent)
-        let result = await outcome {
-            try await supervised {
-                try await zk.using(path, body)
-            } by: {
-                try await zk.untilGone(path, czxid: node.stat.czxid)
-                throw RecipeError.gone(path)
+        return try await zk.users.delayingShutdown("\(path)") {
+            let result = await outcome {
+                try await supervised {
+                    try await zk.using(path, body)
+                } by: {
+                    try await zk.untilGone(path, czxid: node.stat.czxid)
+                    throw RecipeError.gone(path)
+                }
             }
+            try await zk.release(node)
+            return try result.get()
         }
-        try await zk.release(node)
-        return try result.get()
     }
 
     /// Opens the rendezvous until a client closes it.

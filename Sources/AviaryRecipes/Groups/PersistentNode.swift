@@ -66,17 +66,20 @@ public final class PersistentNode: Sendable {
                 path, data, acl: acl, mode: mode, whenTaken: whenTaken, parents: parents)
         }
         let node = PersistentNode(zk, created, data, acl, parents)
-        let result = await outcome {
-            try await zk.using(path) {
-                if naming == .exclusive { return try await node.runConfirmed(body) }
-                return try await supervised {
-                    try await body(node)
-                } by: {
-                    try await node.keep()
+        let result = try await zk.users.delayingShutdown("\(path)") {
+            let result = await outcome {
+                try await zk.using(path) {
+                    if naming == .exclusive { return try await node.runConfirmed(body) }
+                    return try await supervised {
+                        try await body(node)
+                    } by: {
+                        try await node.keep()
+                    }
                 }
             }
+            try await zk.release(node.state.withLock { $0.node })
+            return result
         }
-        try await zk.release(node.state.withLock { $0.node })
         // `release` has waited for the ensemble, so the client may know by now that the
         // confirmation failed because the session expired. Report the expiry in that case.
         if case .failure(RecipeError.lockLost(nil)) = result, naming == .exclusive,

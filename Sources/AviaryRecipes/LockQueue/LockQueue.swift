@@ -75,6 +75,7 @@ struct LockQueue: Sendable {
         for node in nodes { multi.delete(node.path) }
         do throws(ClientError) {
             try await zk.multi(multi)
+            for node in nodes { zk.recipeNodes.remove(node.path, czxid: nil) }
             return true
         } catch {
             return false
@@ -116,6 +117,14 @@ extension LockQueue {
     /// `others` are nodes that must exist for the creation to succeed.
     func create(
         _ names: [String], _ id: ProtectionID, _ mode: CreateMode, with others: [CreatedNode] = []
+    ) async throws(ClientError) -> [CreatedNode] {
+        try await zk.recipeNodes.add { () throws(ClientError) in
+            try await createOnce(names, id, mode, with: others)
+        }
+    }
+
+    private func createOnce(
+        _ names: [String], _ id: ProtectionID, _ mode: CreateMode, with others: [CreatedNode]
     ) async throws(ClientError) -> [CreatedNode] {
         let data = Array((options.data ?? ownName).utf8)
         if names.count == 1, others.isEmpty {

@@ -3,7 +3,7 @@ import AviaryClient
 /// Operations on nodes whose paths are reused by successive owners. Such a node is identified by
 /// its czxid, never by its path alone.
 extension ZooKeeper {
-    /// Creates an ephemeral node of this session.
+    /// Creates an ephemeral node of this session, which is one of `recipeNodes` until its `release`.
     func createOwn(
         _ path: Path, _ data: [UInt8] = [], acl: [ACL] = ACL.clientDefault,
         mode: CreateMode = .ephemeral,
@@ -15,7 +15,9 @@ extension ZooKeeper {
             do throws(ClientError) {
                 node = try await withParents(of: path, parents, acl: acl) {
                     () throws(ClientError) in
-                    try await createProtected(path, data, acl: acl, mode: mode)
+                    try await recipeNodes.add { () throws(ClientError) in
+                        [try await createProtected(path, data, acl: acl, mode: mode)]
+                    }[0]
                 }
             } catch  where error.refusal == .nodeExists {
                 if whenTaken == .fail { throw RecipeError.nameTaken(path) }
@@ -89,6 +91,7 @@ extension ZooKeeper {
     ///
     /// - Parameter czxid: identifies the node; nil if its name is unique.
     func release(_ path: Path, czxid: Zxid?) async throws(ClientError) {
+        defer { recipeNodes.remove(path, czxid: czxid) }
         do throws(ClientError) {
             if czxid == nil {
                 try await deleteGuaranteed(path)
@@ -102,9 +105,11 @@ extension ZooKeeper {
 
     /// Runs `body` while this session verifiably owns the node, then calls `release`.
     ///
+    /// - Parameter finishesInShutdown: whether a body that returns during a shutdown has succeeded.
     /// - Throws: ``RecipeError/lockLost(_:)``, or the error of `body`.
     func whileHolding<Result: Sendable>(
-        _ node: CreatedNode, _ body: @escaping @Sendable (Grant) async throws -> Result,
+        _ node: CreatedNode, finishesInShutdown: Bool = false,
+        _ body: @escaping @Sendable (Grant) async throws -> Result,
         finally release: (_ hasSucceeded: Bool) async throws -> Void
     ) async throws -> Result {
         var ticket = Ticket([node])
@@ -121,7 +126,7 @@ extension ZooKeeper {
         let hold = Hold(ticket, in: LockQueue(self, node.path, .mutex, .curator, LockOptions()))
         var hasSucceeded = false
         return try await hold.keep(.goOn) {
-            let result = try await hold.begin(body)
+            let result = try await hold.begin(body, finishesInShutdown: finishesInShutdown)
             hasSucceeded = true
             return result
         } finally: {

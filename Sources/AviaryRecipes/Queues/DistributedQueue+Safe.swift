@@ -6,6 +6,9 @@ extension DistributedQueue {
     /// consumer gets the item. All consumers of the queue must use this method: ``take()`` ignores
     /// its locks.
     ///
+    /// A shutdown cancels `body`. If `body` still returns, the item is removed, provided that a server
+    /// can be reached. So a body that stops early must throw.
+    ///
     /// ```swift
     /// let letters = DistributedQueue(zk, at: "/letters")
     /// while true {
@@ -35,12 +38,13 @@ extension DistributedQueue {
                 _ = try search.get()
                 continue
             }
-            return try await zk.whileHolding(lock) { _ in
+            return try await zk.whileHolding(lock, finishesInShutdown: true) { _ in
                 try await body(found.item)
             } finally: { hasSucceeded in
                 guard hasSucceeded else { return try await zk.release(lock) }
                 do {
                     try await shielded { try await finish(found, lock) }
+                    zk.recipeNodes.remove(lock.path, czxid: lock.stat.czxid)
                 } catch {
                     try await zk.release(lock)
                     throw error

@@ -36,6 +36,16 @@ extension ZooKeeper {
         configuration: ClientConfiguration = ClientConfiguration(), logger: Logger? = nil,
         @_inheritActorContext _ body: @escaping @Sendable (ZooKeeper) async throws -> Result
     ) async throws -> Result {
+        try await renewing(
+            connectString, repeatable: repeatable, configuration: configuration, logger: logger
+        ) { zk, _ in try await zk.runWhileUsable(body, repeatable: repeatable, logger: logger) }
+    }
+
+    /// Calls `use` once for each session, and opens the next if that cures its error.
+    static func renewing<Result>(
+        _ connectString: String, repeatable: Bool, configuration: ClientConfiguration,
+        logger: Logger?, _ use: (ZooKeeper, _ predecessors: [SessionID]) async throws -> Result
+    ) async throws -> Result {
         var configuration = configuration
         configuration.retriesReads = true
         var recent: [SessionID] = []
@@ -50,7 +60,7 @@ extension ZooKeeper {
                 // If this fails, those sessions expire by themselves.
                 async let _ = abandoned.close(for: zk)
                 do {
-                    return try await zk.runWhileUsable(body, repeatable: repeatable, logger: logger)
+                    return try await use(zk, recent)
                 } catch {
                     guard !Task.isCancelled, repeatable || !needsRepeatableBody(error),
                         await zk.isCuredByRenewal(error, predecessors: recent)
@@ -103,7 +113,7 @@ extension ZooKeeper {
         }
     }
 
-    private func runUntilExpiry<Result: Sendable>(
+    func runUntilExpiry<Result: Sendable>(
         _ body: @escaping @Sendable (ZooKeeper) async throws -> Result
     ) async throws -> Result {
         try await supervised {
@@ -117,7 +127,7 @@ extension ZooKeeper {
 
     /// Whether a new session can fix the error. If the error is `nameTaken` and one of the
     /// `predecessors` still owns the node, this method waits until the node is deleted.
-    private func isCuredByRenewal(_ error: any Error, predecessors: [SessionID]) async -> Bool {
+    func isCuredByRenewal(_ error: any Error, predecessors: [SessionID]) async -> Bool {
         if Failure(error, in: self) != nil {
             return state == .expired || !(state.isFinal || users.isStopping)
         }

@@ -50,6 +50,8 @@ public struct BlockLeases: Sendable {
             let node = path / "\(block)" / "taken"
             do {
                 let created = try await zk.createOwn(node, parents: .persistent)
+                // The lease outlives this call, so no recipe will delete it.
+                zk.recipeNodes.remove(node, czxid: created.stat.czxid)
                 return Lease(block: block, node: node, czxid: created.stat.czxid)
             } catch RecipeError.nameTaken {}
         }

@@ -138,17 +138,18 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
     }
 
     private func create(_ prefix: String) async throws {
-        let name: String
-        do throws(ClientError) {
-            name = try await zk.withParents(of: path / prefix, .persistent) {
-                () throws(ClientError) in
-                try await zk.create(path / prefix, mode: .ephemeralSequential)
-            }.path.lastComponent
-        } catch {
-            let found = error.outcome == .unknown ? try await findOwn(prefix) : nil
-            guard let found else { throw ClientError(error.code, operation: "put", path: path) }
-            name = found
-        }
+        let name = try await zk.recipeNodes.addUnique { () throws(ClientError) in
+            do throws(ClientError) {
+                return try await zk.withParents(of: path / prefix, .persistent) {
+                    () throws(ClientError) in
+                    try await zk.create(path / prefix, mode: .ephemeralSequential)
+                }.path
+            } catch {
+                let found = error.outcome == .unknown ? try await findOwn(prefix) : nil
+                guard let found else { throw ClientError(error.code, operation: "put", path: path) }
+                return path / found
+            }
+        }.lastComponent
         guard let entry = MapEntry<Key, Value>(name), entry.isLearned else {
             try await zk.release(path / name, czxid: nil)
             throw RecipeError.numbersExhausted(path)
@@ -247,6 +248,7 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
     }
 
     private func forget(_ entry: MapEntry<Key, Value>) {
+        zk.recipeNodes.remove(path / entry.name, czxid: nil)
         own.withLock { own in
             own[entry.key]?.removeAll { $0 == entry }
             if own[entry.key]?.isEmpty == true { own[entry.key] = nil }
