@@ -18,7 +18,8 @@ extension Simulation {
     }
 
     /// Among equal prefixes, the first port that is up wins. If all are down, no shorter prefix is
-    /// tried: traffic for a VPN would then leave unencrypted.
+    /// tried: traffic for a VPN would then leave unencrypted. For the same reason, a learned route never
+    /// competes with a static route to an inside port.
     mutating func nextHop(to address: String, on router: Router) throws(Obstacle) -> Port.ID? {
         var hops: [(subnet: Subnet, port: Port.ID, source: Tag)] = []
         for id in router.routes ?? [] {
@@ -27,7 +28,11 @@ extension Simulation {
                 hops.append((route.subnet, port, .staticRoute(id)))
             }
         }
-        for id in router.uplinks where !isDenied(.port(id)) {
+        let longestStatic = hops.map(\.subnet.length).max()
+        let staysInside = hops.contains {
+            $0.subnet.length == longestStatic && !router.uplinks.contains($0.port)
+        }
+        for id in router.uplinks where !staysInside && !isDenied(.port(id)) {
             let uplink: Port = try need(.port(id))
             for route in try need(.routes(router.id), RoutingTable.self).routes
             where route.port == uplink.uuid && route.destination.contains(address) {

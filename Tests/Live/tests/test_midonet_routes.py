@@ -66,6 +66,14 @@ class Uplinks(LabCase):
 class VPN(LabCase):
     def test_the_remote_subnet_outlives_the_containers_host_and_nothing_leaves_in_plaintext(self):
         self.sh("lab bgp && lab vpn && echo confidential > /run/lab/outside/www/secret")
+        routes = "".join(f"route {net} blackhole; " for net in ("192.168.7.0/24", "192.168.7.0/25", "198.19.0.0/25"))
+        for peer in ("isp1", "isp2"):
+            self.sh(f"cd /run/lab/{peer}; echo 'protocol static {{ ipv4; {routes}}}' >> bird.conf")
+            self.sh("birdc -s bird.ctl configure")
+        # A learned route still refines a static route to an uplink.
+        self.sh("lab api create-route public 198.19.0.0/24 shop-uplink@isp2")
+        self.eventually("lab api trace app 198.19.0.200:80 | grep 'routes 198.19.0.0/24'")
+        self.eventually("lab api trace app 198.19.0.1:80 | grep 'has learned 198.19.0.0/25'")
         captures = " ".join(self.capture(peer, "eth0", "-A") for peer in ("isp1", "isp2"))
         host = self.sh("lab api status | grep '^container' | grep -o 'h[123]'")
         machine = "db" if host == "h1" else "app"
