@@ -1,5 +1,6 @@
 import CDatapath
 import Dispatch
+import FoundationEssentials
 import Glibc
 
 package struct DatapathError: Error, CustomStringConvertible {
@@ -24,6 +25,7 @@ package final class TAPDevice: Sendable {
     private let descriptor: Int32
     // Dispatch sources are thread-safe.
     private nonisolated(unsafe) let reader: any DispatchSourceRead
+    private let reading = DispatchGroup()
 
     /// Attaches to a device that the host's administrator has created.
     package static func attach(to name: String, receive: @escaping Receiver) throws -> TAPDevice {
@@ -52,16 +54,36 @@ package final class TAPDevice: Sendable {
             }
             if !frames.isEmpty { receive(frames) }
         }
-        reader.setCancelHandler { close(descriptor) }
+        reading.enter()
+        reader.setCancelHandler { [reading] in reading.leave() }
         reader.resume()
     }
 
-    deinit { reader.cancel() }
+    deinit {
+        reader.cancel()
+        reading.notify(queue: .global()) { [descriptor] in close(descriptor) }
+    }
 
     /// Nil if the device has been deleted, or moved to another network namespace.
     package var isUp: Bool? {
         let state = datapath_link_state(descriptor)
+        // Dispatch polls a deleted device in a busy loop, without calling the handler.
+        if state < 0, errno == EBADFD { reader.cancel() }
         return state < 0 ? nil : state == 1
+    }
+
+    /// Whether the device is up and, if it is bridged, another port of the bridge has a carrier. The
+    /// bridge would otherwise hide an unplugged cable.
+    package func hasLink(named name: String) -> Bool {
+        guard isUp == true else { return false }
+        let bridged = try? FileManager.default.contentsOfDirectory(
+            atPath: "/sys/class/net/\(name)/master/brif")
+        return bridged?.contains { $0 != name && Self.hasCarrier($0) } ?? true
+    }
+
+    private static func hasCarrier(_ name: String) -> Bool {
+        FileManager.default.contents(atPath: "/sys/class/net/\(name)/carrier")?.first
+            == UInt8(ascii: "1")
     }
 
     /// A device that is down drops the frame.

@@ -59,7 +59,7 @@ struct ClusterView {
         return [
             "packets: \(packets)", "received from other hosts: \(packets.received)",
             "malformed frames: \(packets.malformed)",
-        ]
+        ] + hosts.filter { !$0.hasLink }.map { "\($0.address) works alone: its link is down" }
     }
 
     /// How many instances there are of each, and how busy they are.

@@ -38,6 +38,7 @@ final class Host: Sendable {
         /// Nil while the host works alone.
         var placement: Placement?
         var network: Transmitter?
+        var hasLink: @Sendable () -> Bool = { true }
         var ports: [Transmitter] = []
         var packets = Packets()
     }
@@ -93,11 +94,17 @@ final class Host: Sendable {
 
     // MARK: Frames
 
-    func connect(network: Transmitter?, ports: [Transmitter]) {
-        state.withLock { ($0.network, $0.ports) = (network, ports) }
+    func connect(
+        network: Transmitter?, ports: [Transmitter],
+        hasLink: @escaping @Sendable () -> Bool = { true }
+    ) {
+        state.withLock { ($0.network, $0.ports, $0.hasLink) = (network, ports, hasLink) }
     }
 
-    func use(_ placement: Placement) { state.withLock { $0.placement = placement } }
+    /// Whether the link to the other hosts is up.
+    var hasLink: Bool { state.withLock { $0.hasLink }() }
+
+    func use(_ placement: Placement?) { state.withLock { $0.placement = placement } }
 
     /// Takes a frame from one of this host's ports.
     func enter(_ bytes: [UInt8], chain: [Int], exitPort: UInt8) {

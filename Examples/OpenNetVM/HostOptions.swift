@@ -58,7 +58,8 @@ struct HostOptions: ParsableArguments, Sendable {
         let sink: Host.Transmitter = { _ in true }
         host.connect(
             network: { device?.send($0) ?? wire?.send($0) ?? false },
-            ports: hasDevices ? ports : [sink])
+            ports: hasDevices ? ports : [sink],
+            hasLink: { tap.flatMap { device?.hasLink(named: $0) } ?? true })
         return wire
     }
 

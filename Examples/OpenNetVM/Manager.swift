@@ -5,16 +5,24 @@ import Shared
 
 /// Keeps the datastore up to date with a host, and scales its services.
 struct Manager {
+    private static let linkPollInterval = Duration.milliseconds(200)
+
     private(set) var registration: Registration
     let host: Host
     /// The minimum time between two scaling decisions for a service.
     var pause = Duration.seconds(10)
 
     /// Manages a host until the task is cancelled. Each new session registers everything again.
+    ///
+    /// While its link is down, the host is not registered and works alone.
     static func run(_ host: Host, servers: Servers) async throws {
         while !Task.isCancelled {
             do {
-                try await servers.withSessionRenewal { try await manage(host, $0) }
+                while !host.hasLink { try await Task.sleep(for: linkPollInterval) }
+                try await first(
+                    { try await servers.withSessionRenewal { try await manage(host, $0) } },
+                    { while host.hasLink { try await Task.sleep(for: linkPollInterval) } })
+                host.use(nil)
             } catch let error as ClientError where error.refusal == .noNode {
                 // One of its nodes was deleted by hand.
             }

@@ -1,5 +1,4 @@
 import Datapath
-import FoundationEssentials
 import MidoNetStorage
 
 /// Connects TAP devices to the agent's flows, which decide everything.
@@ -19,19 +18,6 @@ extension Agent {
                 machine: port.network == nil ? port.peering?.peerAddress : port.address
             ) { device.send($0) }
             daemonAddress = port.peering == nil ? nil : port.address
-        }
-
-        /// A bridge between the device and its machine would hide that the machine's link is down.
-        var isUp: Bool {
-            guard device.isUp == true else { return false }
-            let bridged = try? FileManager.default.contentsOfDirectory(
-                atPath: "/sys/class/net/\(name)/master/brif")
-            return bridged?.contains { $0 != name && Self.hasCarrier($0) } ?? true
-        }
-
-        private static func hasCarrier(_ name: String) -> Bool {
-            FileManager.default.contents(atPath: "/sys/class/net/\(name)/carrier")?.first
-                == UInt8(ascii: "1")
         }
     }
 
@@ -84,7 +70,7 @@ extension Agent {
                 ports[id]?.linkFailure = "\(error)"
             }
         }
-        return interfaces[id]?.isUp == true
+        return interfaces[id]?.device.hasLink(named: name) == true
     }
 
     func receiveFrames() async {

@@ -73,6 +73,20 @@ class Overload(ChainCase):
         self.eventually("grep '00:03 .*3: [1-9] at' /run/lab/manager-h1.log")
 
 
+class Links(ChainCase):
+    def test_a_host_is_registered_only_while_its_link_is_up(self):
+        for change, monitors in (("link set f-h2 down", 1), ("link set f-h2 up", 2), ("-n h3 link delete t-fabric", 1)):
+            self.sh(f"ip {change}")
+            self.eventually(f"[ $(lab functions | grep -c /nf/2/) = {monitors} ]")
+            self.assertEqual(["server"] * 20, self.curl("client", "'10.0.0.2/?[1-20]'").split())
+
+    def test_a_host_without_a_link_still_runs_its_own_chain(self):
+        self.addCleanup(self.sh, "ip link set f-h1 up; lab chain 1,2")
+        self.sh("lab chain 1; ip link set f-h1 down")
+        self.eventually("grep 'works alone' /run/lab/manager-h1.log && ! lab functions | grep /nf/1/")
+        self.assertEqual("server", self.curl("client", "10.0.0.2"))
+
+
 class Download(ChainCase):
     def test_it_survives_killed_hosts_and_a_killed_leader(self):
         # The flow is on h2 after the first fault, so the second one hits it for certain.
