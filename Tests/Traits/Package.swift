@@ -23,6 +23,13 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.7.3"),
     ],
     targets: [
+        // The complete example of Services.md.
+        .executableTarget(
+            name: "Shop",
+            dependencies: [
+                .product(name: "AviaryRecipes", package: aviary, moduleAliases: aliases)
+            ],
+            path: "Shop", swiftSettings: [.unsafeFlags(["-Onone"])]),
         .testTarget(
             name: "TraitTests",
             dependencies: [
@@ -33,7 +40,7 @@ let package = Package(
             swiftSettings: [
                 .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
                 .unsafeFlags(["-Onone"]),
-            ])
+            ]),
     ]
 )
 

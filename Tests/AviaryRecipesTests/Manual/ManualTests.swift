@@ -17,12 +17,6 @@ struct ManualTests {
         ("RecipeSimulation/Models/Snippets.swift", 5), ("RecipeService/RecipeService.swift", 1),
     ])
     func `the fault tests' examples match the manual`(file: String, count: Int) throws {
-        let root = (1...4).reduce(URL(filePath: #filePath)) { url, _ in
-            url.deletingLastPathComponent()
-        }
-        func text(_ path: String) throws -> String {
-            try String(contentsOf: root.appending(path: path), encoding: .utf8)
-        }
         let snippets = try text("Tests/\(file)")
             .replacing("gatePeriod", with: ".seconds(86_400)")
             .replacing(/report\("\w+"\)/, with: "")
@@ -34,6 +28,20 @@ struct ManualTests {
                 snippet.2.filter { !$0.isWhitespace })
             #expect(isOnPage, "\(snippet.1) does not have \(snippet.2)")
         }
+    }
+
+    @Test(arguments: ["Shop/Shop.swift", "TraitTests/Scheduler.swift"])
+    func `the tested services match the manual`(file: String) throws {
+        let page = try text("Sources/AviaryRecipes/AviaryRecipes.docc/Services.md")
+        let isOnPage = page.contains("```swift\n\(try text("Tests/Traits/\(file)"))```")
+        #expect(isOnPage)
+    }
+
+    private func text(_ path: String) throws -> String {
+        let root = (1...4).reduce(URL(filePath: #filePath)) { url, _ in
+            url.deletingLastPathComponent()
+        }
+        return try String(contentsOf: root.appending(path: path), encoding: .utf8)
     }
 
     /// Compiled only: its address is that of the reader's server.

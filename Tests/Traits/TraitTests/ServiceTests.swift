@@ -86,6 +86,27 @@ struct ServiceTests {
         }
     }
 
+    @Test func `the manual's own service lets its group drain, as standby and as leader`()
+        async throws
+    {
+        try await withTestServer { server in
+            var running: [(group: ServiceGroup, task: Task<Void, any Error>)] = []
+            for count in 1...2 {
+                let zk = try ZooKeeper(server.connectString)
+                let group = Self.group(
+                    zk, Scheduler(zk: zk) { _ in try await Task.sleep(for: .seconds(3600)) })
+                running.append((group, Task { try await limited { try await group.run() } }))
+                try await eventually("it takes part") {
+                    try await zk.exists("/scheduler")?.numChildren == Int32(count)
+                }
+            }
+            for (group, task) in running.reversed() {
+                await group.triggerGracefulShutdown()
+                try await task.value
+            }
+        }
+    }
+
     private static func group(_ services: any Service...) -> ServiceGroup {
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         return ServiceGroup(services: services, logger: logger)
