@@ -11,7 +11,7 @@ extension CoreHarness {
 
     static func member(
         _ id: Int64, lastZxid: Zxid = .zero, endOfEpoch: UInt32 = .max,
-        holdsConnections: Bool? = nil,
+        holdsConnections: Bool? = nil, usesObserverMasters: Bool = false,
         _ change: (inout ServerSettings) -> Void = { _ in }
     ) -> CoreHarness {
         var quorum = QuorumSettings(
@@ -21,6 +21,7 @@ extension CoreHarness {
         quorum.tickTime = 2000
         if let holdsConnections { quorum.holdsConnections = holdsConnections }
         quorum.endOfEpoch = endOfEpoch
+        quorum.usesObserverMasters = usesObserverMasters
         return CoreHarness(
             {
                 $0.server = ServerID(id)

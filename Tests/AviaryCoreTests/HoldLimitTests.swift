@@ -29,6 +29,22 @@ struct HoldLimitTests {
         #expect(follower.disconnects == [.noLeader: 1])
     }
 
+    @Test(arguments: [false, true], [false, true])
+    func
+        `an observer closes held connections only if it loses a master before its reclaim is answered`(
+            usesMasters: Bool, isAnswered: Bool
+        ) throws
+    {
+        let observer = HoldingFollower(observingThroughMasters: usesMasters)
+        _ = try observer.resume(logged: 40_000, negotiated: 40_000)
+        observer.loseLeader()
+        observer.join()
+        try #require(observer.harness.core.holder.stage == .reclaiming)
+        if isAnswered { observer.receive(.sync) }
+        observer.loseLeader()
+        #expect(observer.disconnects == (usesMasters && !isAnswered ? [.masterLost: 1] : [:]))
+    }
+
     @Test(arguments: [false, true])
     func `a hold goes on only while the member synchronizes`(succeeds: Bool) throws {
         let client = try follower.resume(logged: 40_000, negotiated: 40_000)

@@ -5,7 +5,7 @@ import Zab
 
 @testable import AviaryCore
 
-/// Server 1, which follows server 3 in epoch 1.
+/// Server 1, which follows server 3 in epoch 1; or server 4, which observes it.
 final class HoldingFollower {
     static let session = SessionID(5)
     let harness: CoreHarness
@@ -13,6 +13,12 @@ final class HoldingFollower {
     private var last = Zxid.zero
 
     init(_ change: (inout ServerSettings) -> Void = { _ in }) { harness = .member(1, change) }
+
+    init(observingThroughMasters: Bool) {
+        harness = .member(4, usesObserverMasters: observingThroughMasters)
+    }
+
+    private var isObserver: Bool { harness.core.ownID == ServerID(4) }
 
     /// Joins the leader, and lets a client resume a session with these timeouts.
     func resume(logged: Int32, negotiated: Int32) throws -> TestClient {
@@ -53,7 +59,8 @@ final class HoldingFollower {
         receive(
             .newLeader(zxid(1, 0), configuration: nil), .upToDate,
             .echo(harness.now.monotonicMilliseconds))
-        #expect(harness.core.role == .following(ServerID(3)))
+        #expect(
+            harness.core.role == (isObserver ? .observing(ServerID(3)) : .following(ServerID(3))))
     }
 
     func loseLeader() {
@@ -71,6 +78,7 @@ final class HoldingFollower {
     func commit(_ txn: Txn, _ code: OpCode, cxid: Int32) {
         last = max(last, zxid(1, 0)).next
         let entry = harness.entry(txn, code, session: Self.session, cxid: cxid, zxid: last)
+        if isObserver { return receive(.inform(last, entry)) }
         receive(.proposal(last, entry), .commit(last))
     }
 

@@ -92,6 +92,21 @@ struct LearnerTests {
             effects == [.append(proposals[0]), .disconnectLeader(link), .changed(.looking)])
     }
 
+    @Test func `a master that has timed out is tried again once it votes`() {
+        var masters = MasterRotation((1...3).map { ServerID($0) }, under: ServerID(3), KnownPeers())
+        masters.choose(turn: 0, includesSilent: true)
+        let frozen = masters.current
+        let hasOthers = masters.dropCurrent()
+        masters.choose(turn: 0, includesSilent: true)
+        #expect(hasOthers && masters.current != frozen)
+        let vote = Notification(
+            state: .following, leader: ServerID(3), zxid: .zero, electionEpoch: 1, peerEpoch: 1,
+            configuration: nil)
+        masters.record(vote, from: frozen)
+        masters.choose(turn: 1, includesSilent: false)
+        #expect(masters.current == frozen)
+    }
+
     @Test func `an observer tries the follower that it has heard from, and later all voters`() {
         var bench = learner(isObserver: true) { $0.usesObserverMasters = true }
         var tried: [ServerID] = []

@@ -9,7 +9,10 @@ extension Simulator {
     /// Usually starts a bulk load, and may add a disturbance that a healthy ensemble must tolerate.
     func addLoad() {
         if !oneIn(3) { bulkLoadUntil = min(faultsEnd, now + upTo(Int64(2 * knobs.faultGap))) }
-        guard isServing, let leader, members.allSatisfy({ $0.pausedUntil == nil }) else { return }
+        // A member that drains is about to stop, so a second disturbance could cost the quorum.
+        guard isServing, let leader,
+            members.allSatisfy({ $0.pausedUntil == nil && $0.server?.core.isDraining == false })
+        else { return }
         let learner = (leader + 1 + random.below(members.count - 1)) % members.count
         switch random.below(4) {
         case 0 where knobs.drains && oneIn(2): carryOut(.drain(.member(learner)))
