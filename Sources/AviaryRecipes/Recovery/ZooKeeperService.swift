@@ -133,9 +133,12 @@ public final class ZooKeeperService: Sendable {
                     throw error
                 }
                 try await delay.wait()
-                guard case .success(true) = await outcome(of: zk.hasOnlyRecipeNodes) else {
-                    throw error
+                let isClean = try? await zk.hasOnlyRecipeNodes()
+                if isClean == false {
+                    logger?.notice(
+                        "the session has an ephemeral node that belongs to no running recipe")
                 }
+                guard isClean == true else { throw error }
                 logger?.notice(
                     "starting again in the same session", metadata: ["reason": "\(error)"])
             }

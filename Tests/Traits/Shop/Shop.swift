@@ -53,9 +53,13 @@ func lead(_ zk: ZooKeeper, _ grant: Grant, _ logger: Logger) async throws {
         }
     } catch  where Task.isCancelled {
         // Requests of a cancelled task fail, so the final write needs a task of its own.
-        try await Task {
+        let write = Task {
             try await zk.withRetries(RetryPolicy(maximumAttempts: 2)) { try await save("closed") }
-        }.value
+        }
+        if case .failure(let error) = await write.result {
+            logger.warning("the final write has failed", metadata: ["error": "\(error)"])
+        }
+        throw error
     }
 }
 
@@ -78,8 +82,9 @@ struct Orders: Service {
         do {
             try await coordination.withSession { zk in
                 try await Lock(zk, at: "/shop/orders/\(order)").withLock(timeout: .seconds(2)) {
-                    _ in
+                    grant in
                     try await Task.sleep(for: .milliseconds(100))  // Your work.
+                    try grant.check()
                 }
             }
             logger.info("shipped", metadata: ["order": "\(order)"])
