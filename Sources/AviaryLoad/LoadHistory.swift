@@ -44,18 +44,19 @@ package struct LoadHistory: Sendable {
     package mutating func add(
         _ reading: LoadReading, streams: StreamLoad = StreamLoad(), at time: Int64
     ) -> Stall? {
-        let streamed = streams.entries(in: reading)
-        let clients = reading.clients.filter { $0.counts != LoadCounts() }.map {
-            LoadReport.Entry(client: LoadClient($0.source, in: reading), counts: $0.counts)
+        let streamed = streams.samples(in: reading)
+        var clients = streamed.map { (client: $0.client, counts: $0.counts) }
+        clients.reserveCapacity(clients.count + reading.clients.count)
+        for (source, counts) in reading.clients where counts != LoadCounts() {
+            clients.append((RecordedClient(source, in: reading), counts))
         }
         let samples = reading.samples.map {
-            LoadReport.Entry(
-                client: LoadClient($0.source, in: reading), operation: "\($0.operation)",
-                path: $0.path.isEmpty ? nil : String(decoding: $0.path, as: UTF8.self),
-                counts: $0.counts)
+            RecordedSample(
+                client: RecordedClient($0.source, in: reading), operation: .request($0.operation),
+                path: $0.path, counts: $0.counts)
         }
         let period = LoadPeriod(
-            start: now, end: time, clients: clients + streamed, samples: samples + streamed)
+            start: now, end: time, clients: clients, samples: samples + streamed)
         seconds.append(period, using: &random)
         minutes.append(period, using: &random)
         now = time
@@ -68,13 +69,19 @@ package struct LoadHistory: Sendable {
     /// The most frequent cause makes room, so that a limited tenant cannot displace a stall of the disk.
     private mutating func remember(_ entries: [SlowEntry]) {
         let oldest = now - minutes.span
-        slow = slow.filter { $0.at > oldest } + entries.map { (at: now, entry: $0) }
-        while slow.count > Self.maximumSlowRequests {
-            let counts = WaitCause.allCases.map { cause in
-                (cause, slow.count { $0.entry.cause == cause })
-            }
-            let frequent = counts.max { $0.1 < $1.1 }?.0
-            slow.remove(at: slow.firstIndex { $0.entry.cause == frequent } ?? 0)
+        slow.removeFirst(slow.firstIndex { $0.at > oldest } ?? slow.count)
+        slow += entries.map { (at: now, entry: $0) }
+        guard slow.count > Self.maximumSlowRequests else { return }
+        var counts = WaitCause.allCases.map { cause in slow.count { $0.entry.cause == cause } }
+        var excess: [WaitCause: Int] = [:]
+        for _ in Self.maximumSlowRequests..<slow.count {
+            let frequent = counts.indices.max { counts[$0] < counts[$1] } ?? 0
+            counts[frequent] -= 1
+            excess[WaitCause.allCases[frequent], default: 0] += 1
+        }
+        slow = slow.filter {
+            excess[$0.entry.cause, default: 0] -= 1
+            return excess[$0.entry.cause, default: 0] < 0
         }
     }
 
@@ -90,10 +97,13 @@ package struct LoadHistory: Sendable {
         for period in periods {
             sum.append(period, maximumSamples: Self.maximumReportedSamples, using: &random)
         }
+        sum.mergeClients()
         var report = LoadReport(
             seconds: Double(now - sum.start) / 1000,
-            clients: sum.clients.map { LoadReport.Entry(client: $0.key, counts: $0.value) },
-            samples: sum.samples)
+            clients: sum.clients.map {
+                LoadReport.Entry(client: LoadClient($0.client), counts: $0.counts)
+            },
+            samples: sum.samples.map(\.entry))
         report.unifySessions()
         report.changeClients {
             if $0.host != nil, !connected.contains($0.session ?? "") { $0.session = nil }

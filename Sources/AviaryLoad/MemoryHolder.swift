@@ -10,8 +10,8 @@ package struct MemoryHolder: Hashable, Codable, Sendable {
     let bytes: Int
     let watchBytes: Int
 
-    package init?(in reading: LoadReading) {
-        guard let largest = reading.largestHolder, largest.bytes >= Self.minimumBytes else {
+    package init?(_ largest: ServerCore.Holding?, in reading: LoadReading) {
+        guard let largest, largest.bytes >= Self.minimumBytes else {
             return nil
         }
         client = LoadClient(largest.source, in: reading)

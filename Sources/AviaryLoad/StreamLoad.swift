@@ -22,11 +22,12 @@ package struct StreamLoad: Sendable {
             byteCount
     }
 
-    func entries(in reading: LoadReading) -> [LoadReport.Entry] {
+    func samples(in reading: LoadReading) -> [RecordedSample] {
         byteCounts.sorted { $0.value > $1.value }.map { stream, count in
-            LoadReport.Entry(
-                client: LoadClient(stream.source, in: reading), operation: stream.operation,
-                path: stream.path,
+            RecordedSample(
+                client: RecordedClient(stream.source, in: reading),
+                operation: .stream(stream.operation),
+                path: Array(stream.path.utf8),
                 counts: LoadCounts(work: 1 + count / Self.bytesPerWork, bytesOut: count))
         }
     }

@@ -25,8 +25,10 @@ package struct MemoryLimit: Sendable {
 
     /// `memory.stat` has the limit of ancestors that a container's mount hides.
     private static func limit(in text: String) -> Int? {
-        let key = "hierarchical_memory_limit "
-        let value = text.split(separator: "\n").first { $0.hasPrefix(key) }?.dropFirst(key.count)
-        return Int((value ?? text[...]).prefix(while: \.isNumber))
+        let key = "hierarchical_memory_limit ".utf8
+        // Splitting bytes is much cheaper than splitting characters.
+        let lines = Array(text.utf8).split(separator: UInt8(ascii: "\n"))
+        let value = lines.first { $0.starts(with: key) }?.dropFirst(key.count) ?? lines.first
+        return value.flatMap { Int(String(decoding: $0, as: UTF8.self).prefix(while: \.isNumber)) }
     }
 }

@@ -8,6 +8,7 @@ extension ConnectionTable {
     /// See `ServerCore.takeOutbox`.
     @inline(__always)
     mutating func takeOutbox(of slot: UInt32, limit: Int, _ context: inout StepContext) -> Outbox {
+        active.insert(slot)
         guard self[slot].flow.pause == nil, self[slot].flow.buffers.usage.total == 0,
             !self[slot].flow.buffers.hasPieces, self[slot].flow.outbox.readableBytes <= limit,
             self[slot].flow.overdue.isEmpty, self[slot].phase != .closing, !self[slot].flow.isHeld

@@ -7,6 +7,10 @@ import Zab
 struct ConnectionTable: ~Copyable, Sendable {
     var slots: ContiguousArray<Connection> = []
     private var freeList = FreeList()
+    /// The connections that the next `LoadReading` visits: those with traffic or an unanswered request.
+    var active = SlotSet()
+    /// The connections whose queue of pending requests may hold memory.
+    private var queuing = SlotSet()
     private var lastGeneration: UInt32 = 0
     private(set) var count = 0
     var encryptedCount = 0
@@ -81,7 +85,16 @@ struct ConnectionTable: ~Copyable, Sendable {
 
     /// Queues a request behind the connection's other pending requests.
     mutating func wait(_ next: ConnectionFlow.Waiting, on slot: UInt32) {
+        active.insert(slot)
+        queuing.insert(slot)
         throttle.wait(next, on: &slots[Int(slot)].flow)
+    }
+
+    mutating func releaseIdleQueues() {
+        for slot in queuing.take(below: slots.count) {
+            self[slot].flow.releaseIdleQueue()
+            if !self[slot].flow.waiting.isEmpty { queuing.insert(slot) }
+        }
     }
 
     mutating func popWaiting(on slot: UInt32) -> ConnectionFlow.Waiting? {

@@ -27,6 +27,7 @@ extension ServerCore {
         context.turnWork = 0
         let slot = id.slot
         guard connections.contains(id), connections[slot].phase != .closing else { return }
+        connections.active.insert(slot)
         // Frames that were read earlier do not renew a session, unless they have kept the server
         // from reading the client's pings.
         let isAlive = bytes.readableBytes > 0 || !connections[slot].flow.isReading
@@ -51,7 +52,9 @@ extension ServerCore {
     ) {
         enter(&output, at: now)
         defer { leave(&output) }
-        if connections.contains(id) { connections.record(report, of: id.slot, &context) }
+        guard connections.contains(id) else { return }
+        connections.active.insert(id.slot)
+        connections.record(report, of: id.slot, &context)
     }
 
     /// The bytes to send to a client now, and what the driver does with the connection next. While

@@ -65,6 +65,8 @@ extension Connection {
         return earlier.adding(disk, for: .disk).adding(time - start - disk, for: .quorum)
     }
 
+    var mayHaveUnanswered: Bool { flow.isBlocked || !flow.waiting.isEmpty || flow.pause != nil }
+
     /// Records the oldest unanswered request, if it is slow already.
     mutating func noteUnanswered(_ context: inout StepContext) {
         let time = context.now.monotonicMilliseconds

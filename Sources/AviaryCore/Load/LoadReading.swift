@@ -9,8 +9,6 @@ package struct LoadReading: Sendable {
     package let slowCount: Int
     /// Requests that are slow already, and have not been answered yet.
     package let waiting: [SlowRequest]
-    /// The session that holds the most memory, with its connection, its buffers and its watches.
-    package var largestHolder: (source: LoadSource, bytes: Int, watchBytes: Int)?
     let digests: KnownDigests
     let access: AccessControl
     let tenants: [(identity: Identity, name: String)]
@@ -29,34 +27,45 @@ package struct LoadReading: Sendable {
 }
 
 extension ServerCore {
+    package typealias Holding = (source: LoadSource, bytes: Int, watchBytes: Int)
+
+    /// The session that holds the most memory, with its connection, its buffers and its watches.
+    ///
     /// - Complexity: O(connections).
+    package var largestHolder: Holding? {
+        var largest: Holding?
+        for slot in connections.slotsInUse where connections[slot].phase != .new {
+            let watchBytes = database.watches.memory[slot]
+            let bytes =
+                watchBytes + connections.fixedBytes(of: slot)
+                + connections[slot].flow.buffers.usage.total
+            if bytes > largest?.bytes ?? 0 {
+                largest = (connections[slot].loadSource, bytes, watchBytes)
+            }
+        }
+        return largest
+    }
+
+    /// - Complexity: O(active connections).
     package mutating func takeLoadReading(at now: Now) -> LoadReading {
         context.now = now
         var clients = context.load.takeDetached()
         let samples = context.load.sampler.take()
         let (slow, slowCount) = context.load.slow.take()
-        var largest: (source: LoadSource, bytes: Int, watchBytes: Int)?
-        for index in connections.slots.indices where connections.slots[index].exists {
-            connections.slots[index].noteUnanswered(&context)
+        for slot in connections.active.take(below: connections.slots.count)
+        where connections[slot].exists {
+            connections[slot].noteUnanswered(&context)
+            if connections[slot].mayHaveUnanswered { connections.active.insert(slot) }
             // It may yet turn out to be a four letter word, which is not counted.
-            if connections.slots[index].phase == .new { continue }
-            let watchBytes = database.watches.memory[UInt32(index)]
-            let bytes =
-                watchBytes + connections.fixedBytes(of: UInt32(index))
-                + connections.slots[index].flow.buffers.usage.total
-            if bytes > largest?.bytes ?? 0 {
-                largest = (connections.slots[index].loadSource, bytes, watchBytes)
-            }
-            let counts = exchange(&connections.slots[index].load, with: LoadCounts())
-            if counts != LoadCounts() {
-                clients.append((connections.slots[index].loadSource, counts))
-            }
+            if connections[slot].phase == .new { continue }
+            let counts = exchange(&connections[slot].load, with: LoadCounts())
+            if counts != LoadCounts() { clients.append((connections[slot].loadSource, counts)) }
         }
         let unanswered = context.load.slow.take()
         context.statistics.slowRequests += slowCount
         return LoadReading(
             clients: clients, samples: samples, slow: slow, slowCount: slowCount,
-            waiting: unanswered.requests, largestHolder: largest, digests: knownDigests,
+            waiting: unanswered.requests, digests: knownDigests,
             access: database.access,
             tenants: connections.tenants.namedIdentities)
     }

@@ -44,7 +44,7 @@ extension ServerCore {
 
     /// Frees the queues of idle connections. Call every few seconds.
     package mutating func releaseIdleQueues() {
-        for index in connections.slots.indices { connections.slots[index].flow.releaseIdleQueue() }
+        connections.releaseIdleQueues()
     }
 
     /// Gives the buffers the memory that the tree leaves. Call when either has changed.

@@ -33,6 +33,8 @@ struct SessionTracker: Sendable {
         fileprivate(set) var isLocal = false
         /// Whether the session has been active since the last `takeTouched`.
         fileprivate var isTouched = true
+        /// Whether the session is in `changed`.
+        fileprivate var isListed = false
 
         var connection: ConnectionID? {
             if case .connection(let id) = owner { return id }
@@ -52,6 +54,9 @@ struct SessionTracker: Sendable {
     private var nextTick: Int64?
     /// Sessions that had timed out when their bucket was due, and that `popExpired` has yet to return.
     private var overdue: Deque<SessionID> = []
+    /// The global sessions that were touched or lost their owner since the last `takeTouched`. Nil until
+    /// that is first called, which only a learner does.
+    private var changed: [SessionID]?
     private(set) var localCount = 0
     private var nextID: SessionID
     /// Expiry is suspended.
@@ -91,6 +96,7 @@ struct SessionTracker: Sendable {
         sessions[id] = Session(
             timeoutMilliseconds: timeoutMilliseconds, expiresAt: expiresAt, filedAt: expiresAt,
             owner: owner, isLocal: isLocal)
+        list(id)
         file(id, at: expiresAt)
     }
 
@@ -115,13 +121,21 @@ struct SessionTracker: Sendable {
         guard let place = sessions.index(forKey: id) else { return }
         let expiresAt = deadline(sessions.values[place].timeoutMilliseconds, now)
         sessions.values[place].expiresAt = expiresAt
-        sessions.values[place].isTouched = true
+        if !exchange(&sessions.values[place].isTouched, with: true) { list(id) }
+    }
+
+    private mutating func list(_ id: SessionID) {
+        guard changed != nil, let place = sessions.index(forKey: id),
+            !sessions.values[place].isLocal, !exchange(&sessions.values[place].isListed, with: true)
+        else { return }
+        changed?.append(id)
     }
 
     /// Makes a local session global.
     mutating func upgrade(_ id: SessionID) {
         if sessions[id]?.isLocal == true { localCount -= 1 }
         sessions[id]?.isLocal = false
+        list(id)
     }
 
     mutating func noteMove(of id: SessionID, at zxid: Zxid) {
@@ -151,12 +165,14 @@ struct SessionTracker: Sendable {
             file(id, at: session.expiresAt)
         }
         sessions[id] = session
+        list(id)
     }
 
     mutating func detach(_ id: SessionID, from connection: ConnectionID) {
         guard sessions[id]?.connection == connection else { return }
         sessions[id]?.owner = nil
         sessions[id]?.isDetached = true
+        list(id)
     }
 
     /// The result of checking a session and its owner.
@@ -183,18 +199,23 @@ struct SessionTracker: Sendable {
     }
 
     /// For a learner: the sessions that were active since the last call, sorted. Drops sessions
-    /// that no longer have an owner here. O(sessions).
+    /// that no longer have an owner here. O(changed sessions).
     mutating func takeTouched() -> [SessionTouch] {
         var touched: [SessionTouch] = []
-        for (id, session) in sessions where !session.isLocal {
+        for id in exchange(&changed, with: []) ?? Array(sessions.keys) {
+            guard let place = sessions.index(forKey: id), !sessions.values[place].isLocal else {
+                continue
+            }
+            let session = sessions.values[place]
             if session.isTouched {
                 touched.append(
                     SessionTouch(id, timeoutMilliseconds: session.timeoutMilliseconds))
             }
             if session.owner == nil {
-                sessions[id] = nil
+                sessions.remove(at: place)
             } else {
-                sessions[id]?.isTouched = false
+                sessions.values[place].isTouched = false
+                sessions.values[place].isListed = false
             }
         }
         return touched.sorted { $0.session < $1.session }
@@ -204,6 +225,7 @@ struct SessionTracker: Sendable {
     mutating func removeAll() {
         sessions = [:]
         ticks = [:]
+        changed = nil
         overdue = []
         localCount = 0
         nextTick = nil
@@ -217,7 +239,7 @@ struct SessionTracker: Sendable {
     /// Restarts every session's timeout. O(sessions).
     mutating func resume(at now: Now) {
         isPaused = false
-        for id in sessions.keys { touch(id, at: now) }
+        for id in Array(sessions.keys) { touch(id, at: now) }
     }
 
     /// When `popExpired` must next be called.

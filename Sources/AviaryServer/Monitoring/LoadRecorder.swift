@@ -44,7 +44,8 @@ final class LoadRecorder: Sendable {
             let connected = Set(
                 driver.state.withLock { $0.core.connectionViews }.map { "\($0.session)" })
             var report = history.withLock { $0.report(seconds: seconds, connected: connected) }
-            report.largestHolder = MemoryHolder(in: reading)
+            report.largestHolder = MemoryHolder(
+                driver.state.withLock { $0.core.largestHolder }, in: reading)
             completion(report)
         }
     }
