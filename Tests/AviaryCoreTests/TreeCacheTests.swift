@@ -76,6 +76,23 @@ struct TreeCacheTests {
         #expect(harness.core.tree.cacheBytes > 1400)
     }
 
+    @Test func `a multi with names out of order keeps the cached listing`() throws {
+        let harness = CoreHarness()
+        let client = harness.client()
+        fill("/p", client)
+        for _ in 0..<2 { _ = client.children("/p") }
+        _ = client.ask(.multi) { body in
+            for name in ["zz", "a", "mmm"] {
+                MultiHeader(type: OpCode.create.rawValue, done: false, error: -1).write(to: &body)
+                body.writeCreate("/p/\(name)")
+            }
+            MultiHeader.end.write(to: &body)
+        }
+        #expect(harness.core.tree.cacheBytes > 1400)
+        #expect(try names(in: client.children("/p")).suffix(4) == ["child-1099", "a", "mmm", "zz"])
+        harness.core.checkInvariants()
+    }
+
     @Test func `cached listings are evicted when the tree grows or the limit drops`() {
         let harness = CoreHarness { $0.memoryLimitBytes = 1_000_000 }
         let client = harness.client()

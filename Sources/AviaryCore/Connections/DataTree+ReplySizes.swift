@@ -37,7 +37,7 @@ extension DataTree {
             code == .listWithStatAndData ? ListRequest.Details(stats: true, data: true) : nil
         let childBytes =
             first == .none
-            ? 0 : listedByteCount(of: nodes.read(first) { $0.previousSibling }, details)
+            ? 0 : listedByteCount(of: nodes[first].previousSibling, details)
         return Self.smallReplyBytes + count * childBytes
     }
 

@@ -111,7 +111,7 @@ extension Database {
         _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
         let start = reply.writerIndex
-        let numChildren = Int(tree.nodes.read(id) { $0.numChildren })
+        let numChildren = Int(tree.nodes[id].numChildren)
         context.turnWork += numChildren / Self.nodesPerWork
         tree.writeChildren(of: id, to: &reply)
         if numChildren >= ListingCache.minimumChildren {

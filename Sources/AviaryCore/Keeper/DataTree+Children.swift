@@ -6,11 +6,11 @@ extension DataTree {
     /// The ids of a node's children, oldest first. O(children).
     func children(of parent: NodeID) -> [NodeID] {
         var children: [NodeID] = []
-        children.reserveCapacity(Int(nodes.read(parent) { $0.numChildren }))
-        var id = nodes.read(parent) { $0.firstChild }
+        children.reserveCapacity(Int(nodes[parent].numChildren))
+        var id = nodes[parent].firstChild
         while id != .none {
             children.append(id)
-            id = nodes.read(id) { $0.nextSibling }
+            id = nodes[id].nextSibling
         }
         return children
     }

@@ -4,6 +4,8 @@ package struct MemoryUse: Hashable, Sendable {
     var process: Int?
     package var sockets = SocketUse()
     package var tree = 0
+    /// The part of `tree` that is charged, but not used.
+    var treeSavings = 0
     package var caches = 0
     package var buffers = 0
     package var connections = 0
@@ -20,7 +22,7 @@ package struct MemoryUse: Hashable, Sendable {
     var releasable: Int { held + caches + buffers }
 
     /// The measurement minus all estimates.
-    var residue: Int { (process ?? 0) - tree - releasable }
+    var residue: Int { (process ?? 0) - (tree - treeSavings) - releasable }
 
     /// The program itself, recent transactions, the queues to other members, and holes in the heap.
     package var unexplained: Int { max(0, residue) }
@@ -32,6 +34,7 @@ extension ServerCore {
     ) -> MemoryUse {
         MemoryUse(
             process: processBytes, sockets: sockets, tree: tree.memoryBytes,
+            treeSavings: tree.savedBytes,
             caches: tree.cacheBytes,
             buffers: bufferedBytes, connections: connections.fixedBytes,
             watches: database.watches.memory.byteCount,

@@ -27,8 +27,8 @@ struct ChildOrder: Sendable {
 
     mutating func restore(in nodes: inout NodeTable, _ listings: inout ListingCache) {
         for (parent, start) in starts {
-            nodes.sortChildren(of: parent, from: start)
-            listings.discard(of: parent)
+            let first = nodes.sortChildren(of: parent, from: start)
+            listings.rewriteEnd(of: parent, from: first, in: nodes)
         }
         self = ChildOrder()
     }
@@ -44,12 +44,12 @@ extension NodeTable {
     /// Whether a node is listed after its sibling.
     @inline(__always)
     func isOrdered(_ id: NodeID, after sibling: NodeID) -> Bool {
-        let (own, other) = (read(id) { $0.czxid }, read(sibling) { $0.czxid })
+        let (own, other) = (self[id].czxid, self[sibling].czxid)
         return own == other ? !name(of: id, precedesThatOf: sibling) : own > other
     }
 
     private func name(of id: NodeID, precedesThatOf sibling: NodeID) -> Bool {
-        let (own, other) = (read(id) { $0.bytes }, read(sibling) { $0.bytes })
+        let (own, other) = (self[id], self[sibling])
         let (left, right) = (own.name, other.name)
         var offset = 0
         while offset < max(left.byteCount, right.byteCount) {
@@ -61,10 +61,13 @@ extension NodeTable {
     }
 
     /// Sorts the children at the end of a parent's list whose `czxid` is at least `start`.
-    mutating func sortChildren(of parent: NodeID, from start: Zxid) {
-        var first = read(parent) { $0.firstChild }
+    ///
+    /// - Returns: the first of them; `none` if there are none.
+    @discardableResult
+    mutating func sortChildren(of parent: NodeID, from start: Zxid) -> NodeID {
+        var first = self[parent].firstChild
         var keys: [SortKey] = []
-        var previous = read(first) { $0.previousSibling }
+        var previous = self[first].previousSibling
         while previous != .none {
             let (czxid, before) = read(previous) { ($0.czxid, $0.previousSibling) }
             if czxid < start { break }
@@ -72,17 +75,22 @@ extension NodeTable {
             previous = previous == first ? .none : before
         }
         // A multi may have deleted the children that it created.
-        if keys.isEmpty { return }
+        if keys.isEmpty { return .none }
         keys.reverse()
         sort(&keys)
-        if previous == .none { first = keys[0].id } else { self[previous].nextSibling = keys[0].id }
+        if previous == .none {
+            first = keys[0].id
+        } else {
+            self[record: previous].nextSibling = keys[0].id
+        }
         for index in keys.indices {
-            self[keys[index].id].link(
+            self[record: keys[index].id].link(
                 after: previous, before: index + 1 < keys.count ? keys[index + 1].id : .none)
             previous = keys[index].id
         }
-        self[first].previousSibling = previous
-        _ = self[parent].changeChildren(by: 0, first: first)
+        self[record: first].previousSibling = previous
+        self[extras: parent].firstChild = first
+        return keys[0].id
     }
 
     /// Sorts by `czxid`, and then each run of ties by the next word of the names. Comparing
@@ -141,9 +149,9 @@ extension NodeTable {
     {
         var hasMore = false
         for index in range {
-            let bytes = read(keys[index].id) { $0.bytes }
-            keys[index].value = bytes.name.word(at: offset)
-            if bytes.nameLength > offset { hasMore = true }
+            let node = self[keys[index].id]
+            keys[index].value = node.name.word(at: offset)
+            if node.nameLength > offset { hasMore = true }
         }
         return hasMore
     }

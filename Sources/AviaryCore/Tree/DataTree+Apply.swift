@@ -219,7 +219,7 @@ extension DataTree {
     private mutating func deleteLeaf(
         _ id: NodeID, at path: RawSpan, hash: UInt32, parentLength: Int,
         firing events: inout WatchEvents
-    ) -> Znode.Remains {
+    ) -> ByteBlock? {
         let (parent, dataLength) = nodes.read(id) { ($0.parent, $0.dataLength) }
         events.add(.nodeDeleted, at: path, acl: acl(of: id))
         events.add(
@@ -240,17 +240,22 @@ extension DataTree {
         let content =
             prepared?.content
             ?? NodeDigest.content(path: id == .root ? RawSpan() : path, data: record.data)
-        let change = nodes[id].setData(
-            record.data, content: content, digestBefore: prepared?.digestBefore,
-            version: record.version, by: header.zxid,
-            at: header.time, extendedTypes: extendedTypes)
-        digest &+= change.digest
-        approximateDataSize += change.growth
-        nodes.retiredBytes &+= change.retiredBytes
-        countQuota(at: path, nodes: 0, bytes: change.growth)
-        writes.add(path, bytes: record.data?.byteCount ?? 0)
-        events.add(.nodeDataChanged, at: path, acl: acls[change.acl])
-        return .changed(change.stat)
+        var stat = nodes[id].stat
+        let (acl, formerLength, numChildren, isCounted) = nodes.read(id) {
+            ($0.acl, $0.dataLength, $0.numChildren, $0.isCounted)
+        }
+        digest &-= prepared?.digestBefore ?? digestValue(of: id)
+        (stat.version, stat.mzxid, stat.mtime) = (record.version, header.zxid, header.time)
+        nodes.setData(record.data, content: content, stat: stat, of: id)
+        if isCounted { digest &+= NodeDigest.value(content: content, stat: stat) }
+        let length = record.data?.byteCount ?? 0
+        approximateDataSize += length - formerLength
+        countQuota(at: path, nodes: 0, bytes: length - formerLength)
+        writes.add(path, bytes: length)
+        events.add(.nodeDataChanged, at: path, acl: acls[acl])
+        return .changed(
+            stat.clientStat(
+                dataLength: length, numChildren: numChildren, extendedTypes: extendedTypes))
     }
 
     private mutating func applySetACL(
@@ -296,13 +301,13 @@ extension DataTree {
                 let remains = deleteLeaf(
                     id, at: cursor.path, hash: hash, parentLength: cursor.parentLength,
                     firing: &events)
-                if defersFreeing { unfreed.append(consume remains) }
+                if defersFreeing, let remains { unfreed.append(remains) }
             } else {
                 kept.append(id)
             }
         }
         for id in kept {
-            nodes[id].ownerIndex = ephemerals[session, default: []].appendReturningIndex(id)
+            nodes[extras: id].ownerIndex = ephemerals[session, default: []].appendReturningIndex(id)
         }
     }
 
@@ -330,17 +335,17 @@ extension DataTree {
     ) {
         let (first, numChildren) =
             parent == .none ? (.none, 0) : nodes.read(parent) { ($0.firstChild, $0.numChildren) }
-        let last = first == .none ? first : nodes.read(first) { $0.previousSibling }
+        let last = first == .none ? first : nodes[first].previousSibling
         let id = storeNode(
             path: path, parent: parent, after: last, data: data, acl: acls.use(acl), stat: stat,
             content: known ?? NodeDigest.content(path: path, data: data))
         guard let parentLength = path.parentLength else { return }
         let head = first == .none ? id : first
-        nodes[head].previousSibling = id
+        nodes[record: head].previousSibling = id
         if last != .none, !nodes.isOrdered(id, after: last) {
-            childOrder.note(stat.czxid...nodes.read(last) { $0.czxid }, of: parent)
+            childOrder.note(stat.czxid...nodes[last].czxid, of: parent)
         }
-        changeDescendants(from: nodes[parent].changeChildren(by: 1, first: head), by: 1)
+        changeChildren(of: parent, by: 1, first: head)
         index.insert(hash: hash, id.rawValue)
         parentPaths.offer(
             path.extracting(first: parentLength), of: parent, numChildren: numChildren + 1)
@@ -359,15 +364,15 @@ extension DataTree {
     ) -> NodeID {
         let nameStart = (path.parentLength ?? -1) + 1
         let isCounted = Self.isCounted(path)
-        var node = Znode(
-            name: path.extracting(droppingFirst: nameStart), data: data, stat: stat, acl: acl,
-            parent: parent, isCounted: isCounted, content: content)
-        node.previousSibling = sibling
-        let id = nodes.insert(consume node)
+        var record = NodeRecord()
+        (record.acl, record.content, record.isCounted) = (acl, content, isCounted)
+        (record.parent, record.previousSibling) = (parent, sibling)
+        let id = nodes.insert(
+            record, name: path.extracting(droppingFirst: nameStart), data: data, stat: stat)
         precondition(path.isEmpty == (id == .root), "only the first node is the root")
-        if sibling != .none { nodes[sibling].nextSibling = id }
+        if sibling != .none { nodes[record: sibling].nextSibling = id }
         if let owner = stat.owner.session(extendedTypes: extendedTypes) {
-            nodes[id].ownerIndex = ephemerals[owner, default: []].appendReturningIndex(id)
+            nodes[extras: id].ownerIndex = ephemerals[owner, default: []].appendReturningIndex(id)
             ephemeralCount += 1
             tenantEphemerals.count(1, at: path, of: owner)
         } else if stat.owner != .none {
@@ -389,14 +394,14 @@ extension DataTree {
     }
 
     @discardableResult
-    private mutating func removeNode(_ id: NodeID, path: RawSpan, hash: UInt32) -> Znode.Remains {
+    private mutating func removeNode(_ id: NodeID, path: RawSpan, hash: UInt32) -> ByteBlock? {
         let (firstChild, dataLength, owner, acl) = nodes.read(id) {
             ($0.firstChild, $0.dataLength, $0.owner, $0.acl)
         }
         precondition(firstChild == .none, "only a node without children is deleted")
         digest &-= digestValue(of: id)
         approximateDataSize -= path.byteCount + dataLength
-        let nameLength = nodes.read(id) { $0.nameLength }
+        let nameLength = nodes[id].nameLength
         parentPathBytes -= path.byteCount - nameLength
         if let session = owner.session(extendedTypes: extendedTypes) {
             unlist(id, of: session)
@@ -417,9 +422,9 @@ extension DataTree {
         guard let place = ephemerals.index(forKey: session) else { return }
         let last = ephemerals.values[place].removeLast()
         if last != id {
-            let position = nodes.read(id) { $0.ownerIndex }
+            let position = nodes[id].ownerIndex
             ephemerals.values[place][position] = last
-            nodes[last].ownerIndex = position
+            nodes[extras: last].ownerIndex = UInt32(position)
         } else if ephemerals.values[place].isEmpty {
             ephemerals.remove(at: place)
             ephemerals.releaseSpareCapacity()
@@ -443,41 +448,50 @@ extension DataTree {
         let (parent, previous, next) = nodes.read(id) {
             ($0.parent, $0.previousSibling, $0.nextSibling)
         }
-        var first = nodes.read(parent) { $0.firstChild }
-        if id == first { first = next } else { nodes[previous].nextSibling = next }
-        changeDescendants(from: nodes[parent].changeChildren(by: -1, first: first), by: -1)
+        var first = nodes[parent].firstChild
+        if id == first { first = next } else { nodes[record: previous].nextSibling = next }
+        changeChildren(of: parent, by: -1, first: first)
         if first == .none {
             parentPaths.remove(parent)
             childOrder.forget(parent)
             if !listings.isEmpty { listings.discard(of: parent) }
         } else {
-            nodes[next == .none ? first : next].previousSibling = previous
+            nodes[record: next == .none ? first : next].previousSibling = previous
             if !listings.isEmpty {
                 listings.removeChild(name, from: parent, before: next, in: nodes)
             }
         }
     }
 
-    private mutating func changeDescendants(from parent: NodeID, by change: Int32) {
-        var ancestor = parent
-        while ancestor != .none { ancestor = nodes[ancestor].changeDescendants(by: change) }
+    private mutating func changeChildren(of parent: NodeID, by change: Int32, first: NodeID) {
+        nodes[extras: parent].changeChildren(by: change, first: first)
+        var ancestor = nodes[parent].parent
+        while ancestor != .none {
+            nodes[extras: ancestor].descendantCount += change
+            ancestor = nodes[ancestor].parent
+        }
     }
 
     private mutating func setACL(of id: NodeID, _ acl: [ACL]) {
         let old = nodes[id].acl
-        nodes[id].acl = acls.use(acl)
+        nodes[record: id].acl = acls.use(acl)
         acls.release(old)
     }
 
     private mutating func updateStat(of id: NodeID, _ change: (inout StatPersisted) -> Void) {
-        digest &+= nodes[id].changeStat(change)
+        let (before, content, isCounted) = nodes.read(id) { ($0.stat, $0.content, $0.isCounted) }
+        var after = before
+        change(&after)
+        nodes.setStat(after, of: id)
+        guard isCounted else { return }
+        digest &-= NodeDigest.value(content: content, stat: before)
+        digest &+= NodeDigest.value(content: content, stat: after)
     }
 
-    /// Computes the checksum outside the `nodes.read` closure; inside it, the compiler would copy
-    /// the node.
+    /// A node's contribution to the tree's digest.
     func digestValue(of id: NodeID) -> UInt64 {
         let (content, isCounted) = nodes.read(id) { ($0.content, $0.isCounted) }
-        return isCounted ? NodeDigest.value(content: content, stat: nodes.read(id) { $0.stat }) : 0
+        return isCounted ? NodeDigest.value(content: content, stat: nodes[id].stat) : 0
     }
 }
 
@@ -491,8 +505,8 @@ extension CreateRecord {
 }
 
 extension [NodeID] {
-    fileprivate mutating func appendReturningIndex(_ id: NodeID) -> Int {
+    fileprivate mutating func appendReturningIndex(_ id: NodeID) -> UInt32 {
         append(id)
-        return count - 1
+        return UInt32(count - 1)
     }
 }

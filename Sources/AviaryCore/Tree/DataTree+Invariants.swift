@@ -22,6 +22,7 @@ extension DataTree {
         let keys = Set(acls.keyed.map(\.key))
         precondition(keys == count.aclKeys, "a list is in the table for as long as a node uses it")
         precondition(parentPaths.count == count.parentPaths, "only parents have a stored path")
+        nodes.checkInvariants()
         listings.checkInvariants(nodes)
         for (place, root) in quotas.roots.enumerated() {
             precondition(quotas.find(root.path.bytes.raw) == place, "a quota is found by its root")

@@ -106,9 +106,9 @@ extension DataTree {
     /// digest does not cover the node.
     private mutating func write(_ usage: QuotaUsage, to statsNode: NodeID) {
         usage.withText { text in
-            let before = nodes.read(statsNode) { $0.dataLength }
+            let before = nodes[statsNode].dataLength
             approximateDataSize += text.byteCount - before
-            nodes[statsNode].setData(text)
+            nodes.setData(text, of: statsNode)
         }
     }
 }

@@ -9,13 +9,13 @@ package struct DataTree: ~Copyable, Sendable {
     /// would force the next create to copy the index.
     var index = HashIndex()
     let hasher: ByteHasher
-    /// The ephemeral nodes of each session; see `Znode.ownerIndex`.
+    /// The ephemeral nodes of each session; see `NodeExtras.ownerIndex`.
     var ephemerals: [SessionID: [NodeID]] = [:]
     package internal(set) var ephemeralCount = 0
     var tenantEphemerals = TenantEphemerals()
-    /// Nodes that were deleted when a session with many ephemerals ended. `freeDeletedNodes` frees
-    /// their memory in batches.
-    var unfreed: [Znode.Remains] = []
+    /// The loose bytes of nodes whose session ended with many ephemerals. `freeDeletedNodes` frees
+    /// them in batches.
+    var unfreed: [ByteBlock] = []
     /// The number of containers and nodes with a time to live.
     var reapableCount = 0
     /// The part of `approximateDataSize` that takes no memory, since a node stores only its name.
@@ -129,7 +129,7 @@ package struct DataTree: ~Copyable, Sendable {
 
     package func persistedStat(of id: NodeID) -> StatPersisted { nodes[id].stat }
 
-    package func aclID(of id: NodeID) -> ACLTable.ID { nodes.read(id) { $0.acl } }
+    package func aclID(of id: NodeID) -> ACLTable.ID { nodes[id].acl }
 
     package func acl(of id: NodeID) -> [ACL] { acls[aclID(of: id)] }
 
@@ -137,11 +137,10 @@ package struct DataTree: ~Copyable, Sendable {
 
     /// Writes the data as a jute buffer, preserving null, followed by the `Stat`.
     package func writeDataAndStat(of id: NodeID, to reply: inout ByteBuffer) {
-        // Read the bytes and the stat separately: with more work inside the `read` closure, the
-        // compiler would copy the whole node.
-        let (bytes, stat) = (nodes.read(id) { $0.bytes }, stat(of: id))
-        reply.writeFields(byteCount: 4 + bytes.dataLength + Stat.byteCount) { fields in
-            bytes.writeData(to: &fields)
+        let node = nodes[id]
+        let stat = node.clientStat(extendedTypes: extendedTypes)
+        reply.writeFields(byteCount: node.dataFieldByteCount + Stat.byteCount) { fields in
+            node.writeData(to: &fields)
             stat.write(to: &fields)
         }
     }
@@ -155,7 +154,7 @@ package struct DataTree: ~Copyable, Sendable {
 
     /// The number of nodes below a node.
     package func descendantCount(of id: NodeID) -> Int {
-        Int(nodes.read(id) { $0.descendantCount })
+        Int(nodes[id].descendantCount)
     }
 
     /// Visits all nodes below `top`, excluding `top` itself.
@@ -223,10 +222,10 @@ package struct DataTree: ~Copyable, Sendable {
         let path = ReservedPath.config.bytes
         guard let id = find(path.raw) else { return }
         approximateDataSize += text.count - nodes[id].dataLength
-        nodes[id].setData(
-            text.raw, content: NodeDigest.content(path: path.raw, data: text.raw), version: -1,
-            by: Self.version(in: text) ?? nodes[id].stat.mzxid, at: time,
-            extendedTypes: extendedTypes)
+        var stat = nodes[id].stat
+        (stat.version, stat.mzxid, stat.mtime) = (-1, Self.version(in: text) ?? stat.mzxid, time)
+        let content = NodeDigest.content(path: path.raw, data: text.raw)
+        nodes.setData(text.raw, content: content, stat: stat, of: id)
     }
 
     /// The zxid that created a configuration; nil if it was only read from a file.
@@ -288,23 +287,6 @@ package enum ReservedPath {
 }
 
 extension Znode {
-    /// The node's contribution to the tree's digest.
-    @inline(__always) var digestValue: UInt64 { digestValue(with: stat) }
-
-    @inline(__always)
-    private func digestValue(with stat: StatPersisted) -> UInt64 {
-        isCounted ? NodeDigest.value(content: content, stat: stat) : 0
-    }
-
-    /// - Returns: the change to the tree's digest.
-    mutating func changeStat(_ change: (inout StatPersisted) -> Void) -> UInt64 {
-        let before = stat
-        var after = before
-        change(&after)
-        stat = after
-        return digestValue(with: after) &- digestValue(with: before)
-    }
-
     /// - Parameter extendedTypes: see `StatPersisted.clientStat`.
     @inline(__always)
     func clientStat(extendedTypes: Bool) -> Stat {

@@ -101,6 +101,8 @@ private struct Part: Sendable {
     private let bits: UInt64
 
     static let smallestSize = 16
+    /// Smaller shards double, since each array that they give up leaves a hole in the heap.
+    private static let doublingSize = 1024
 
     init(bits: UInt64) {
         self.bits = bits
@@ -169,7 +171,9 @@ private struct Part: Sendable {
     /// - Returns: the number of slots added.
     mutating func insert(_ slot: UInt64) -> Int {
         let before = slots.count
-        if (count + 1) * 4 > before * 3 { resize(to: before + before / 4) }
+        if (count + 1) * 4 > before * 3 {
+            resize(to: before + (before < Self.doublingSize ? before : before / 4))
+        }
         place(slot)
         count += 1
         return slots.count - before

@@ -58,6 +58,13 @@ struct Listing: Sendable {
         }
     }
 
+    /// Replaces the last names with the same ones in their new order: `first` and its later siblings.
+    mutating func rewriteEnd(from first: NodeID, in nodes: borrowing NodeTable) {
+        var names = ByteBuffer()
+        nodes.writeNames(from: first, to: &names)
+        storage.replaceSubrange(end - names.readableBytes..<end, with: names.readableBytesView)
+    }
+
     /// Removes a name, in time proportional to its distance from the nearer end.
     ///
     /// - Parameter next: the node's next sibling.
@@ -100,7 +107,7 @@ struct Listing: Sendable {
                 front = end
             }
             back -= nodes.read(sibling) { JuteFields.byteCount(of: $0.name) }
-            sibling = nodes.read(sibling) { $0.nextSibling }
+            sibling = nodes[sibling].nextSibling
         }
         return (back, front - start)
     }

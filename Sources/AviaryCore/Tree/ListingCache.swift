@@ -2,7 +2,7 @@ import AviaryWire
 import NIOCore
 
 /// The listings of large parents that are listed repeatedly. Copying one is several times cheaper
-/// than visiting the children, whose names are in separate allocations.
+/// than visiting the children.
 struct ListingCache: Sendable {
     static let minimumChildren = 32
 
@@ -74,7 +74,14 @@ struct ListingCache: Sendable {
         if entries[place].listing?.isWorthKeeping == false { remove(at: place) }
     }
 
-    /// Call when a parent's children are reordered, or it has none left and its id may be reused.
+    /// Call when a parent's children have been reordered, from `first` on.
+    mutating func rewriteEnd(of parent: NodeID, from first: NodeID, in nodes: borrowing NodeTable) {
+        if let place = place(of: parent) {
+            entries[place].listing?.rewriteEnd(from: first, in: nodes)
+        }
+    }
+
+    /// Call when a parent has no children left, since its id may be reused.
     mutating func discard(of parent: NodeID) {
         if let place = place(of: parent) { remove(at: place) }
     }

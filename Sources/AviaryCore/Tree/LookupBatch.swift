@@ -61,10 +61,15 @@ extension DataTree {
             ids[place] = index.find(hash: batch.hashes[place]) { _ in true } ?? NodeID.root.rawValue
         }
         for place in places {
-            sum &+= nodes.read(NodeID(ids[place])) { UInt64($0.parent.rawValue) }
+            sum &+= nodes.read(NodeID(ids[place])) {
+                UInt64($0.parent.rawValue) &+ UInt64(truncatingIfNeeded: $0.czxid.rawValue)
+                    &+ UInt64($0.nameLength)
+            }
         }
         for place in places {
-            sum &+= nodes.read(NodeID(ids[place])) { UInt64($0.nameLength + Int($0.numChildren)) }
+            let node = nodes[NodeID(ids[place])]
+            if node.nameLength > 0 { sum &+= UInt64(node.name.byte(at: 0)) }
+            sum &+= UInt64(node.numChildren)
         }
         Self.use(sum)
     }

@@ -16,7 +16,7 @@ struct PathCursor {
     ///   none, and its path is "/".
     @discardableResult
     mutating func move(to id: NodeID, in tree: borrowing DataTree) -> Bool {
-        let next = tree.nodes.read(id) { $0.parent }
+        let next = tree.nodes[id].parent
         let isNewParent = next != parent
         if isNewParent {
             parent = next
@@ -26,8 +26,8 @@ struct PathCursor {
             buffer.replace(from: 0, with: prefix.raw)
         }
         // Read only this field: doing more inside `read` would copy the whole node.
-        let bytes = tree.nodes.read(id) { $0.bytes }
-        buffer.replace(from: parentLength + 1, with: bytes.name)
+        let node = tree.nodes[id]
+        buffer.replace(from: parentLength + 1, with: node.name)
         return isNewParent && next != .none
     }
 }

@@ -110,9 +110,9 @@ package struct TreeLoader: Sendable {
         if node.numChildren == 0 { return }
         // Nodes are loaded depth first, so every node added after this one is its descendant.
         let descendants = Int32(tree.nodeCount - Int(node.id.rawValue) - 1)
-        tree.nodes[node.id].setChildren(
+        tree.nodes[extras: node.id].setChildren(
             first: node.firstChild, count: node.numChildren, descendants: descendants)
-        tree.nodes[node.firstChild].previousSibling = node.lastChild
+        tree.nodes[record: node.firstChild].previousSibling = node.lastChild
         if !node.isSorted { tree.nodes.sortChildren(of: node.id, from: Zxid(.min)) }
         tree.parentPaths.offer(
             previous.path.extracting(first: node.pathLength), of: node.id,
@@ -132,7 +132,8 @@ package struct TreeLoader: Sendable {
     private static func index(of nodes: NodeTable, _ hashes: [UInt32]) -> HashIndex? {
         HashIndex(hashes: hashes, firstID: 1) { first, second in
             let (first, second) = (NodeID(first), NodeID(second))
-            return nodes[first].name.isEqual(to: nodes[second].name)
+            let (one, other) = (nodes[first], nodes[second])
+            return one.name.isEqual(to: other.name)
                 && nodes.path(of: first) == nodes.path(of: second)
         }
     }

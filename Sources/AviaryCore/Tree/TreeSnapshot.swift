@@ -79,16 +79,15 @@ package struct TreeSnapshot: Sendable {
             } else {
                 while sibling == .none {
                     if id == .root { return false }
-                    id = nodes.read(id) { $0.parent }
-                    sibling = nodes.read(id) { $0.nextSibling }
-                    parentLength -= nodes.read(id) { $0.nameLength } + 1
+                    id = nodes[id].parent
+                    sibling = nodes[id].nextSibling
+                    parentLength -= nodes[id].nameLength + 1
                 }
                 next = sibling
             }
             id = next
-            // Read only this field: doing more inside `read` would copy the whole node.
-            let bytes = nodes.read(next) { $0.bytes }
-            place.replace(from: parentLength + 1, with: bytes.name)
+            let node = nodes[next]
+            place.replace(from: parentLength + 1, with: node.name)
             return true
         }
 
@@ -104,7 +103,7 @@ package struct TreeSnapshot: Sendable {
             var walk = self
             var count = 0
             while !walk.isAtEnd {
-                count += walk.recordByteCount(dataLength: nodes.read(walk.id) { $0.dataLength })
+                count += walk.recordByteCount(dataLength: nodes[walk.id].dataLength)
                 walk.isAtEnd = !walk.advance()
             }
             return count
@@ -125,10 +124,10 @@ package struct TreeSnapshot: Sendable {
 
         private func writeRecord(to buffer: inout ByteBuffer) {
             let (stat, acl) = nodes.read(id) { ($0.stat, $0.acl) }
-            let bytes = nodes.read(id) { $0.bytes }
-            buffer.writeFields(byteCount: recordByteCount(dataLength: bytes.dataLength)) { fields in
+            let node = nodes[id]
+            buffer.writeFields(byteCount: recordByteCount(dataLength: node.dataLength)) { fields in
                 fields.write(place.path)
-                bytes.writeData(to: &fields)
+                node.writeData(to: &fields)
                 fields.write(acl.snapshotKey)
                 stat.write(to: &fields)
             }
