@@ -58,6 +58,8 @@ final class ServerDriver: Sendable {
     let mainLoop: any EventLoop
     let outputBacklog = OutputBacklog()
     private let isMember: Bool
+    /// The results of the log thread that the main loop has yet to pass to the core.
+    let relayedCount = Atomic(0)
     private let clients: [NIOLoopBoundBox<LoopClients>]
     let disk: DiskThreads
     let oldTrees = OldTrees()
@@ -313,26 +315,6 @@ final class ServerDriver: Sendable {
     }
 
     var unsyncedBytes: Int { diskQueue.withLock { $0.byteCounts.queued + $0.byteCounts.taken } }
-
-    /// Runs `body`, which passes a result of the log thread to the core, on the thread that saves a
-    /// wake-up. The main loop must wake anyway if it has links or clients to write to. Otherwise it
-    /// would only relay the result.
-    func reportDiskCompletion(_ body: @escaping @Sendable () -> Void) {
-        if isMember || loops.clientCount == 1 {
-            mainLoop.execute(body)
-        } else {
-            body()
-        }
-    }
-
-    /// Called when the log thread has synced everything up to this zxid.
-    func persisted(_ zxid: Zxid) {
-        reportDiskCompletion {
-            self.enter { core, effects, now in
-                core.step(.persisted(zxid), at: now, into: &effects)
-            }
-        }
-    }
 
     /// Reports that log syncs have stalled or resumed. Two threads do so, and so the state is read
     /// under the lock.

@@ -1,5 +1,6 @@
 import AviarySockets
 import AviaryStorage
+import AviaryTLS
 import NIOCore
 
 /// Writes a quorum link's `SendQueue` to its socket.
@@ -21,11 +22,16 @@ final class LinkWriter {
     private var flushedCount = 0
     private let channel: any Channel
     private var lastWrite: EventLoopFuture<Void>?
+    /// The writes that the channel has yet to complete.
+    private var pendingWrites = 0
+    /// Nil on a link with TLS.
+    private let sender: DirectSender?
     private var isYielding = false
     private var isClosed = false
 
     init(_ channel: any Channel) {
         self.channel = channel
+        sender = channel.hasTLS ? nil : DirectSender(channel)
     }
 
     func flush() {
@@ -80,16 +86,28 @@ final class LinkWriter {
     }
 
     private func write(_ bytes: ByteBuffer, _ receipt: SendQueue.Receipt) {
+        var bytes = bytes
+        // The first write goes through the channel, behind anything that the handshake has left there.
+        if let sender, lastWrite != nil, pendingWrites == 0 {
+            bytes.moveReaderIndex(forwardBy: sender.write(bytes))
+            if bytes.readableBytes == 0 { return accepted(receipt) }
+        }
         // Set before the write, which can re-enter this writer through a change of writability.
         let written = channel.eventLoop.makePromise(of: Void.self)
         lastWrite = written.futureResult
+        pendingWrites += 1
         channel.writeAndFlush(bytes, promise: written)
         written.futureResult.assumeIsolated().whenComplete { _ in
-            self.queue.accepted(receipt)
-            if self.queue.isEmpty, let sample = self.sample.take() {
-                self.measured?(sample.messages, .now() - sample.since)
-            }
-            if receipt.isOfSnapshot && !self.isClosed { self.progressed?() }
+            self.pendingWrites -= 1
+            self.accepted(receipt)
         }
+    }
+
+    private func accepted(_ receipt: SendQueue.Receipt) {
+        queue.accepted(receipt)
+        if queue.isEmpty, let sample = sample.take() {
+            measured?(sample.messages, .now() - sample.since)
+        }
+        if receipt.isOfSnapshot && !isClosed { progressed?() }
     }
 }
