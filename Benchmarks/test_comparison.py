@@ -25,7 +25,7 @@ FAILED = [{'failed': 'it broke'}]
 
 def row(value):
     keys = ('ops_per_s', 'p50_us', 'p99_us', 'p999_us', 'max_us', 'cpu_us_per_op', 'seconds', 'rss_mb', 'gap_ms',
-            'operations', 'reads', 'kib', 'cpu_seconds')
+            'operations', 'reads', 'kib', 'cpu_seconds', 'cpu_ms_per_s')
     return {key: value for key in keys} | {'session_kept': True, 'lost_writes': 0}
 
 
@@ -39,7 +39,7 @@ def broken():
 
 def found(unit):
     """Results of a unit in its shape, with a server that failed in one place."""
-    if unit == 'headline':
+    if unit in ('headline', 'four-loops'):
         return {figure.unit: found(figure.unit) for figure in overview.FIGURES}
     kind = unit.removesuffix('-single').removesuffix('-ensemble')
     memory = {what: {'0': 20.0, '1000': 30.0} for what in ('nodes', 'watches', 'sessions')}
@@ -58,6 +58,8 @@ def found(unit):
         'site': {'nodes': 4000, 'mix': each() | {'apache': each(28.0)['apache'], 'old': FAILED}, 'quota': {
             'aviary': {'without': [dict.fromkeys(('create', 'set', 'delete'), 2.0)],
                        'with': [{'create': 2.2, 'set': 3.0, 'delete': 2.0}]}}},
+        'quiet-site': {'sessions': 5000, 'writes_per_second': 100, 'loads': {
+            'both': each(), 'pings': broken(), 'writes': each() | each(3.5, ['floor'])}},
         'site-start': {'1000': {'start': each(), 'join': each() | {'apache': each(14.0)['apache']}}},
         'neighbours': {'nodes': 2000, 'neighbours': {
             'flood-reads': {'aviary': [row(1000) | {'load_ops_per_s': 90}],
@@ -183,6 +185,11 @@ class Page(unittest.TestCase):
         self.assertIn('| Apache | 56 | 0.25 | 56 |\n| old | - | - | - |', text)
         self.assertIn('| Aviary | 2, 2.2: 1.1 | 2, 3: 1.5 | 2, 2: 1 |', text)
         self.assertIn('| join | 1,000 | 14 / 28 | 0.5 |', pages.summary(document('site-start')))
+
+    def test_only_the_writes_of_the_quiet_site_have_a_floor(self):
+        text = pages.summary(document('quiet-site'))
+        self.assertIn('| only 100 writes a second | 14 | 14 | 1 | 7 | 2 |', text)
+        self.assertIn('| only 5,000 idle sessions | - | 5 | - | - | - |', text)
 
     def test_running_out_of_memory_is_a_result(self):
         text = pages.summary(document('ten-million'))

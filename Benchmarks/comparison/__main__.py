@@ -60,7 +60,7 @@ def check_programs(chosen):
     if chosen.default_peer in commands and not any(chosen.apache.glob('zookeeper-3*.jar')):
         sys.exit(f'bench: {chosen.apache} has no jars of Apache ZooKeeper; run Tests/Live/run --only-install, '
                  'or give --apache or --peer')
-    if not chosen.aviary and (options.RELEASE in commands or {'tls', 'headline'} & set(chosen.units)):
+    if not chosen.aviary and (options.RELEASE in commands or {'tls', 'headline', 'four-loops'} & set(chosen.units)):
         subprocess.run(['Scripts/build', '--product', 'aviary'], cwd=options.ROOT, check=True)
     elif chosen.aviary and not os.access(chosen.aviary, os.X_OK):
         sys.exit(f'bench: {chosen.aviary} is no program; build it, or leave --aviary away')
@@ -81,7 +81,7 @@ def measure(unit, chosen, bench):
                 'machine': machine.describe(bench.directory), 'results': found}
     document.update(found.pop('method', {}))
     results.save(chosen.out, unit, results.without(document, chosen.unpublished))
-    if unit == large_machine.UNIT:
+    if unit == large_machine.UNIT or chosen.unpublished:
         write_json(chosen, document)
     page = pages.write(chosen.out, options.DOCS)
     bench.progress.line(f'{unit}: {duration(seconds)}; written to {page}')

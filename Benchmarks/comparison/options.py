@@ -32,7 +32,7 @@ workloads: {', '.join(WORKLOADS)}
 floods:   {', '.join(FLOODS)}
 
 examples:
-  Scripts/bench                             everything: about three hours on a quiet machine
+  Scripts/bench                             everything: over three hours on a quiet machine
   Scripts/bench --only headline             the summary at the top of the page: about 20 minutes
   Scripts/bench --quick                     everything, much shortened; its figures say nothing
   Scripts/bench --only connections,start    two sections
@@ -59,10 +59,10 @@ def parser():
     p.add_argument('--topology', choices=('single', 'ensemble', 'both'), default='both',
                    help='what needs a server by itself, or several (default: both)')
     p.add_argument('--rounds', type=int, help='of each measurement (default: 5, with --quick 1); memory, start, '
-                   'site-start and gaps take at most 3, barriers and ten-million 1; headline and large-machine '
+                   'site-start and gaps take at most 3, barriers and ten-million 1; headline, four-loops, quiet-site and large-machine '
                    'take at least 5')
     p.add_argument('--seconds', type=float, help='of load in a round (default: 3, with --quick 0.5); '
-                   'headline and large-machine take at least 5')
+                   'headline, four-loops, quiet-site and large-machine take at least 5')
     p.add_argument('--quick', action='store_true', help='few points, small trees, one round')
     p.add_argument('--out', metavar='DIRECTORY', help='where benchmarks.md and benchmarks/ go (default: docs, '
                    'with --quick, --server, --set, --processors, --nodes or --fault .build/bench); '
@@ -81,7 +81,7 @@ def parser():
                    'the snapshots written during it')
     p.add_argument('--fault', choices=(*FAULTS, 'both'), default='both', help='for failover: what happens to the leader')
     p.add_argument('--json', metavar='FILE', help='where the raw numbers of the named workloads and floods go, '
-                   'or those of large-machine')
+                   'or those of large-machine, or of the last unit with an unpublished server')
     p.add_argument('--apache', type=pathlib.Path, default=harness.OTHER_JARS, metavar='DIRECTORY',
                    help='the jars of Apache ZooKeeper (default: ZOOKEEPER_JARS, or 3.9.5 as the tests install it)')
     p.add_argument('--etcd', default='etcd', metavar='PATH', help='for etcd: its program (default: etcd in PATH)')
@@ -102,7 +102,7 @@ def parse(arguments=None):
         if getattr(options, name) is None:
             setattr(options, name, quick if options.quick else full)
     is_for_docs = os.path.realpath(options.out) == os.path.realpath(DOCS)
-    adds_builds = options.only == large_machine.UNIT and options.server[:2] == ['aviary', 'apache']
+    adds_builds = options.server[:2] == ['aviary', 'apache']
     options.unpublished = [each.partition('=')[0] for each in options.server[2:]] if is_for_docs else []
     if options.processors is not None and not 1 <= options.processors <= 1024:
         p.error('--processors takes 1 to 1024')

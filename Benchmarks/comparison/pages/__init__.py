@@ -8,12 +8,14 @@ import re
 
 from .. import results
 from ..sections import UNITS
-from . import (connections, etcd, failover, gaps, large_machine, machine, memory, neighbours, overview, paper, reads,
-               site, start, ten_million, tls, workloads)
+from . import (connections, etcd, failover, gaps, large_machine, machine, memory, neighbours, overview, paper,
+               quiet_site, reads, site, start, ten_million, tls, workloads)
 from .tables import NOT_MEASURED
 
 PARTS = {
     'headline': overview.headline,
+    'four-loops': overview.headline,
+    'quiet-site': quiet_site.part,
     'workloads-single': workloads.part,
     'workloads-ensemble': workloads.part,
     'connections-single': connections.part,

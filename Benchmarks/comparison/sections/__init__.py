@@ -2,12 +2,14 @@
 
 A module's measure(bench, topology) gives plain data, which JSON can hold; keys are strings.
 """
-from . import (connections, etcd, failover, gaps, headline, large_machine, memory, neighbours, paper, reads, site, start,
-               ten_million, tls, workloads)
+from . import (connections, etcd, failover, gaps, headline, large_machine, memory, neighbours, paper, quiet_site, reads,
+               site, start, ten_million, tls, workloads)
 
 # name: (section, topology, what measures it)
 UNITS = {
     'headline': ('headline', 'ensemble', headline.measure),
+    'four-loops': ('four-loops', 'ensemble', headline.measure_four_loops),
+    'quiet-site': ('quiet-site', 'ensemble', quiet_site.measure),
     'workloads-single': ('workloads', 'single', workloads.measure),
     'workloads-ensemble': ('workloads', 'ensemble', workloads.measure),
     'connections-single': ('connections', 'single', connections.measure),

@@ -16,6 +16,8 @@ MINIMUM_SECONDS = 5.0
 WARM_UP_SECONDS = 10.0
 WORKLOADS = {"single": ("get", "get-1by1"), "ensemble": ("set", "set-1by1", "set-latency")}
 NODES = 1_000_000
+# Aviary starts its four client loops with this many processors or more.
+FOUR_LOOP_PROCESSORS = 5
 
 
 def lengthened(bench: Any) -> Any:
@@ -25,6 +27,13 @@ def lengthened(bench: Any) -> Any:
         longer.rounds = max(bench.rounds, MINIMUM_ROUNDS)
         longer.seconds = max(bench.seconds, MINIMUM_SECONDS)
         longer.warm_up_seconds = WARM_UP_SECONDS
+    return longer
+
+
+def with_four_loops(bench: Any) -> Any:
+    """Like `lengthened`, but both servers start the threads of a larger machine."""
+    longer = lengthened(bench)
+    longer.processors = bench.processors or FOUR_LOOP_PROCESSORS
     return longer
 
 
@@ -50,3 +59,7 @@ def measure(bench: Any, _topology: str) -> dict[str, Any]:
         bench, "memory", 1, lambda up: {"nodes": memory.with_nodes(bench, up, nodes)}, heap=HEAP)
     found["failover"] = {"kill": on_new_servers(bench, "failover", 3, lambda up: failover.one_round(up, "kill"))}
     return found
+
+
+def measure_four_loops(bench: Any, topology: str) -> dict[str, Any]:
+    return measure(with_four_loops(bench), topology)
