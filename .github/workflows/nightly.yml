@@ -7,17 +7,32 @@ on:
 permissions:
   contents: read
 jobs:
+  list:
+    name: list the steps of --full
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - id: list
+        run: |
+          listing=$(Scripts/test --list)
+          jq -Rrn '"names=\([inputs | split(" ")[0]])"' <<< "$listing" >> "$GITHUB_OUTPUT"
+        shell: bash
   test:
+    needs: list
     name: ${{ matrix.name }}
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     strategy:
       fail-fast: false
       matrix:
-        # --full ends with the model and the sanitizers. They also run alone, in case it reaches the time limit.
+        name: ${{ fromJSON(needs.list.outputs.names) }}
+        # These are not steps of --full.
         include:
-          - name: full
-            run: Scripts/test --full
           - name: fresh-seeds
             # --full runs the seeds from 1 to 20000. Each run of this workflow takes a later range, which also
             # draws Keeper's requests.
@@ -31,18 +46,6 @@ jobs:
               /tmp/earlier/Scripts/release
               Scripts/build
               Scripts/campaign host --earlier /tmp/earlier/dist/aviary_*.deb
-          - name: model
-            run: |
-              apt-get -qq install -y gcc spin
-              Scripts/model --full
-          - name: address-sanitizer
-            run: |
-              python3 -B Scripts/support/dependencies.py
-              Scripts/sanitize address
-          - name: thread-sanitizer
-            run: |
-              python3 -B Scripts/support/dependencies.py
-              Scripts/sanitize thread
           - name: newest-dependencies
             run: Scripts/test --all --newest
           - name: swift-run
@@ -62,8 +65,8 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           micromamba: "true"
-          cache: ${{ matrix.name == 'full' }}
-      - run: ${{ matrix.run }}
+          cache: ${{ !matrix.run }}
+      - run: ${{ matrix.run || format('Scripts/test --step {0}', matrix.name) }}
         shell: bash
       - if: failure()
         uses: actions/upload-artifact@v7
