@@ -39,10 +39,9 @@ QUOTA_SAMPLES_PER_ROUND, WRITES_PER_SAMPLE = 8, 5_000
 
 
 def cpu_seconds(member: Member) -> float:
-    """From the process's CPU clock, which is finer than the ticks in /proc. See clock_getcpuclockid(3)."""
     if member.process is None:
         raise Failed("a server that is not running has no CPU time")
-    return time.clock_gettime(~member.process.pid << 3 | 2)
+    return bulk.cpu_seconds(member.process.pid)
 
 
 def snapshot(bench: Bench, nodes: int) -> pathlib.Path:

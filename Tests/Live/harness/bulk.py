@@ -4,6 +4,7 @@ import pathlib
 import re
 import resource
 import subprocess
+import time
 
 from harness import operations, rawclient
 
@@ -63,6 +64,11 @@ def anonymous_bytes(server):
         return 0
     found = re.search(r"RssAnon:\s+(\d+) kB", status)
     return int(found[1]) << 10 if found else 0
+
+
+def cpu_seconds(pid: int) -> float:
+    """From the process's CPU clock, which is finer than the ticks in /proc. See clock_getcpuclockid(3)."""
+    return time.clock_gettime(~pid << 3 | 2)
 
 
 def socket_bytes(*ports):

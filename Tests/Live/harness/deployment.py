@@ -94,6 +94,13 @@ class Host(harness.Server):
         if both_ways:
             subprocess.run([*self.enter_network, "tc", "qdisc", "replace", "dev", "eth0", "root", *qdisc], check=True)
 
+    def narrow_clients(self, rate: str) -> None:
+        """Limits the traffic to and from clients, and not that between members."""
+        self.add_client_link()
+        shape = ["root", "tbf", "rate", rate, "burst", "32kb", "latency", "100ms"]
+        subprocess.run(["tc", "qdisc", "add", "dev", f"clients{self.number}", *shape], check=True)
+        subprocess.run([*self.enter_network, "tc", "qdisc", "add", "dev", "eth1", *shape], check=True)
+
     def add_client_link(self):
         link = f"clients{self.number}"
         ip(f"link add {link} type veth peer name eth1 netns {self.keeper.pid}", f"link set {link} up")

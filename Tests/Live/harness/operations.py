@@ -59,6 +59,11 @@ def add_watch(path, is_recursive=True):
     return ADD_WATCH, text(path) + struct.pack(">i", is_recursive)
 
 
+def watch_existing(paths):
+    """A setWatches request with data watches, from a client that has missed no change."""
+    return SET_WATCHES, struct.pack(">qi", 1 << 62, len(paths)) + b"".join(map(text, paths)) + struct.pack(">ii", 0, 0)
+
+
 def watch_missing(paths):
     """A setWatches request with existence watches."""
     return SET_WATCHES, struct.pack(">qii", 0, 0, len(paths)) + b"".join(map(text, paths)) + struct.pack(">i", 0)

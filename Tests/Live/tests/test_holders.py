@@ -1,6 +1,5 @@
 """Swift clients that hold a lock or a name, with default settings, on narrow links and through outages."""
 
-import subprocess
 import unittest
 
 import harness
@@ -19,11 +18,8 @@ class NarrowLink(DeploymentCase):
         bulk.complete(client, map(operations.create, ["/jobs", *parents]))
         bulk.complete(client, (operations.create(path, bytes(size)) for path in paths), window=200)
         client.close_session()
-        shape = ["root", "tbf", "rate", rate, "burst", "32kb", "latency", "100ms"]
         for host in self.hosts:
-            host.add_client_link()
-            subprocess.run(["tc", "qdisc", "add", "dev", f"clients{host.number}", *shape], check=True)
-            subprocess.run([*host.enter_network, "tc", "qdisc", "add", "dev", "eth1", *shape], check=True)
+            host.narrow_clients(rate)
         holder = Peer("swift", ",".join(host.hosts for host in self.hosts), "transfer", "/jobs", kind)
         self.addCleanup(holder.stop)
         self.assertEqual([str(len(paths) * size), "same connection"], holder.end())

@@ -6,15 +6,20 @@ import harness
 from campaigns.compare import scenarios
 from campaigns.compare.report import TITLES, Comparison, Figures
 
-USUAL = Figures(longest_wait=2, errors=2, disconnects=2, lost_sessions=0, peak_mebibytes=20)
+USUAL = Figures(longest_wait=2, errors=2, disconnects=2, lost_sessions=0, peak_mebibytes=20, refused_sessions=0,
+                cpu_seconds=4, requests_per_second=100)
 
 
 class Findings(unittest.TestCase):
     def test_each_figure_can_be_worse(self):
-        for field, title, value in zip(Figures._fields, TITLES, (3, 4, 3, 1, 26), strict=True):
+        for field, title, value in zip(Figures._fields, TITLES, (3, 4, 3, 1, 26, 1, 5.3, 79), strict=True):
             worse = USUAL._replace(**{field: value})
             self.assertEqual(f"worse: {title}", Comparison("kill", [USUAL], [worse]).finding())
             self.assertEqual("", Comparison("kill", [worse], [USUAL]).finding())
+
+    def test_a_quarter_more_time_for_the_same_work_is_noise(self):
+        slower = USUAL._replace(cpu_seconds=5, requests_per_second=80)
+        self.assertEqual("", Comparison("kill", [USUAL], [slower]).finding())
 
     def test_one_slow_round_of_three_is_noise(self):
         self.assertEqual("", Comparison("kill", [USUAL] * 3, [USUAL, USUAL._replace(longest_wait=9), USUAL]).finding())
@@ -39,3 +44,4 @@ class Counts(unittest.TestCase):
         self.assertGreaterEqual(run.figures.disconnects, 2)
         self.assertEqual(0, run.figures.lost_sessions)
         self.assertGreater(run.figures.peak_mebibytes, 1)
+        self.assertGreater(min(run.figures.cpu_seconds, run.figures.requests_per_second), 0)

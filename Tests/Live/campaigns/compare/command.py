@@ -6,6 +6,10 @@ TLS and a session of 40 s, and the C client with one of 10 s.
 
 The table has the medians of the rounds, as earlier → this build. The wait is the longest time between two writes of
 one client. Lost sessions are those of the worst round. Memory is the largest member's anonymous resident memory.
+CPU time is that of all members. The throughput counts those clients' writes, and a flood's.
+
+`swift_holder` runs the RecipePeer beside each program, to compare the Swift clients too. If the earlier release has
+none, both sides run this build's.
 
 The exit status is 1 if a figure got worse, or a run did not finish. Use an idle machine.
 AVIARY_BIN names another directory than .build/release for this build.
@@ -26,7 +30,7 @@ import unittest
 
 import harness
 from campaigns import cases, earlier_release
-from campaigns.compare import report
+from campaigns.compare import large_clients, report
 from campaigns.compare.scenarios import SCENARIOS, Run
 
 RUN_SECONDS = 300
@@ -48,6 +52,9 @@ def parse() -> argparse.Namespace:
         parser.error("--rounds must be at least 1")
     if not shutil.which(harness.BIN / "aviary"):
         parser.error(f"there is no {harness.BIN / 'aviary'}; build it with Scripts/build")
+    peer = large_clients.swift_client(str(harness.BIN / "aviary"))
+    if "swift_holder" in (options.scenarios or SCENARIOS) and not peer.exists():
+        parser.error(f"there is no {peer}; build it with Scripts/build --product RecipePeer")
     return options
 
 
@@ -64,6 +71,8 @@ def main() -> None:
                    for name, sides in runs.items()]
     for side, path in programs.items():
         print(f"{side}: {path}, {earlier_release.version(path)}")
+        if "swift_holder" in runs:
+            print(f"  Swift client: {large_clients.swift_client(path)}")
     print(report.table(comparisons))
     if options.json:
         with options.json.open("w") as file:

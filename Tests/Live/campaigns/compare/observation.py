@@ -1,6 +1,7 @@
-"""Records what stock clients see during a scenario, and the members' peak memory."""
+"""Records what stock clients see during a scenario, and the members' peak memory and CPU time."""
 
 import contextlib
+import dataclasses
 import itertools
 import pathlib
 import threading
@@ -12,6 +13,16 @@ from harness.deployment import Host, children, wait
 
 SESSION_SECONDS = {"kazoo": 40, "c": 10}
 SAMPLE_SECONDS = 0.05
+
+
+@dataclasses.dataclass
+class Tally:
+    """What a scenario's own clients saw. It is added to the witnesses' figures."""
+
+    requests: int = 0
+    disconnects: int = 0
+    lost_sessions: int = 0
+    refused_sessions: int = 0
 
 
 class RoamingWitness(witnesses.Witness):
@@ -37,9 +48,12 @@ class Observation:
     def __init__(self, hosts: list[Host], credentials: pathlib.Path, cleanup: contextlib.ExitStack) -> None:
         self.hosts = hosts
         self.peak_bytes = 0
+        self.tally = Tally()
+        # By process, so that a member's time still counts after its restart.
+        self.cpu_seconds: dict[int, float] = {}
         self.is_over = threading.Event()
         cleanup.callback(self.is_over.set)
-        threading.Thread(target=self.sample_memory, daemon=True).start()
+        threading.Thread(target=self.sample, daemon=True).start()
         client = hosts[0].client()
         client.create("/beacon")
         client.close_session()
@@ -49,10 +63,14 @@ class Observation:
             cleanup.callback(self.witnesses[-1].stop)
         wait(lambda: all(each.has_written_since(0) for each in self.witnesses), "that every client writes")
         self.began = time.monotonic()
+        self.cpu_seconds_before = sum(self.cpu_seconds.values())
 
-    def sample_memory(self) -> None:
+    def sample(self) -> None:
         while not self.is_over.wait(SAMPLE_SECONDS):
             self.peak_bytes = max(self.peak_bytes, *map(bulk.anonymous_bytes, self.hosts))
+            for pid in (host.process.pid for host in self.hosts):
+                with contextlib.suppress(OSError):
+                    self.cpu_seconds[pid] = bulk.cpu_seconds(pid)
 
     def expired(self, host: Host) -> list[RoamingWitness]:
         """A witness takes its lock only once."""
@@ -80,5 +98,18 @@ class Observation:
         if wrong := [text for each in self.witnesses for text in each.wrong]:
             raise AssertionError(f"writes were lost or repeated: {wrong}")
         words = [line.split()[0] for each in self.witnesses for line in each.disturbances]
-        return Figures(max(each.longest_wait(self.began, ended) for each in self.witnesses), words.count("failed"),
-                       words.count("disconnected"), len(self.expired(host)), self.peak_bytes / (1 << 20))
+        writes = sum(self.began < moment < ended for each in self.witnesses for moment in each.create_times)
+        return Figures(
+            longest_wait=max(each.longest_wait(self.began, ended) for each in self.witnesses),
+            errors=words.count("failed"),
+            disconnects=words.count("disconnected") + self.tally.disconnects,
+            lost_sessions=len(self.expired(host)) + self.tally.lost_sessions,
+            peak_mebibytes=self.peak_bytes / (1 << 20),
+            cpu_seconds=sum(self.cpu_seconds.values()) - self.cpu_seconds_before,
+            refused_sessions=self.tally.refused_sessions + refusals(self.hosts),
+            requests_per_second=(writes + self.tally.requests) / (ended - self.began))
+
+
+def refusals(hosts: list[Host]) -> int:
+    """The number of serving members that take no new session."""
+    return sum(not host.accepts_writes() for host in hosts if host.mode())

@@ -1,6 +1,7 @@
 """The figures of a run, and the rule for what counts as worse."""
 
 import statistics
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 
@@ -10,25 +11,46 @@ class Figures(NamedTuple):
     disconnects: float
     lost_sessions: float
     peak_mebibytes: float
+    refused_sessions: float
+    cpu_seconds: float
+    requests_per_second: float
 
 
-TITLES = ("longest wait, s", "errors", "disconnects", "lost sessions", "peak MiB")
-DECIMALS = (2, 0, 0, 0, 0)
-# A figure is worse if its median exceeds the earlier release's highest round by this factor, plus the slack.
-FACTORS = Figures(longest_wait=1.25, errors=1.25, disconnects=1, lost_sessions=1, peak_mebibytes=1.25)
-SLACK = Figures(longest_wait=0.25, errors=1, disconnects=0, lost_sessions=0, peak_mebibytes=0)
+class Column(NamedTuple):
+    """A figure is worse if it is beyond the earlier release's worst round by the factor, plus the slack."""
+
+    title: str
+    decimals: int = 0
+    factor: float = 1
+    slack: float = 0
+    is_more_better: bool = False
+    # Reduces the rounds to one figure.
+    typical: Callable[[Sequence[float]], float] = statistics.median_high
+
+    def is_worse(self, earlier: Sequence[float], current: Sequence[float]) -> bool:
+        if self.is_more_better:
+            return self.typical(current) * self.factor + self.slack < min(earlier)
+        return self.typical(current) > max(earlier) * self.factor + self.slack
 
 
-def typical(rounds: list[Figures]) -> Figures:
-    """The medians, except that a lost session counts in any round."""
-    medians = Figures(*map(statistics.median_high, zip(*rounds, strict=True)))
-    return medians._replace(lost_sessions=max(each.lost_sessions for each in rounds))
+# In the order of `Figures`.
+COLUMNS = (
+    Column("longest wait, s", decimals=2, factor=1.25, slack=0.25),
+    Column("errors", factor=1.25, slack=1),
+    Column("disconnects"),
+    Column("lost sessions", typical=max),
+    Column("peak MiB", factor=1.25),
+    Column("refused sessions"),
+    Column("CPU, s", decimals=1, factor=1.25, slack=0.25),
+    Column("requests/s", factor=1.25, is_more_better=True, typical=statistics.median_low),
+)
+TITLES = tuple(column.title for column in COLUMNS)
 
 
 def worse(earlier: list[Figures], current: list[Figures]) -> list[str]:
     """The titles of the figures that got worse."""
-    columns = zip(TITLES, zip(*earlier, strict=True), typical(current), FACTORS, SLACK, strict=True)
-    return [title for title, before, now, factor, slack in columns if now > max(before) * factor + slack]
+    columns = zip(COLUMNS, zip(*earlier, strict=True), zip(*current, strict=True), strict=True)
+    return [column.title for column, before, now in columns if column.is_worse(before, now)]
 
 
 class Comparison(NamedTuple):
@@ -59,7 +81,8 @@ def finished(rounds: list[Figures | None]) -> list[Figures]:
 def cells(rounds: list[Figures | None]) -> list[str]:
     if None in rounds:
         return ["-"] * len(TITLES)
-    return [f"{value:.{decimals}f}" for value, decimals in zip(typical(finished(rounds)), DECIMALS, strict=True)]
+    columns = zip(COLUMNS, zip(*finished(rounds), strict=True), strict=True)
+    return [f"{column.typical(values):.{column.decimals}f}" for column, values in columns]
 
 
 def table(comparisons: list[Comparison]) -> str:
