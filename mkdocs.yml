@@ -1,10 +1,15 @@
 # The manual as a site. Scripts/site builds it.
 site_name: Aviary
+site_description: A ZooKeeper server, client and toolbox written in Swift
 site_dir: .build/site
 use_directory_urls: false
 hooks: [Scripts/support/site_hooks.py]
 exclude_docs: /benchmarks/*.json
-not_in_nav: /decisions/0*.md
+extra_css: [assets/site.css]
+not_in_nav: |
+  /decisions/0*.md
+  /performance.md
+  /conformance/pitfalls.md
 
 theme:
   name: material
@@ -25,8 +30,11 @@ markdown_extensions:
           class: mermaid
           format: !!python/name:pymdownx.superfences.fence_code_format
 
+# The hooks add the pages below repository/.
 nav:
   - README.md
+  - Overview: repository/README.md
+  - tutorial.md
   - Concepts:
       - concepts/znodes.md
       - concepts/sessions.md
@@ -37,7 +45,6 @@ nav:
       - failover.md
       - placement.md
       - threat-model.md
-      - tutorial.md
   - Operating:
       - operate.md
       - sizing.md
@@ -77,11 +84,54 @@ nav:
       - support.md
       - benchmarks.md
       - benchmarks/tables.md
+      - repository/Benchmarks/README.md
+      - repository/CHANGELOG.md
+      - repository/SECURITY.md
+  - Swift libraries:
+      - Client:
+          - repository/Sources/AviaryClient/AviaryClient.docc/AviaryClient.md
+          - repository/Sources/AviaryClient/AviaryClient.docc/GettingStarted.md
+          - repository/Sources/AviaryClient/AviaryClient.docc/SessionsAndErrors.md
+          - repository/Sources/AviaryClient/AviaryClient.docc/HoldingByASession.md
+          - repository/Sources/AviaryClient/AviaryClient.docc/LoggingInWithKerberos.md
+          - repository/Sources/AviaryClient/AviaryClient.docc/ComingFromCuratorOrKazoo.md
+      - Recipes:
+          - repository/Sources/AviaryRecipes/AviaryRecipes.docc/AviaryRecipes.md
+          - repository/Sources/AviaryRecipes/AviaryRecipes.docc/ChoosingARecipe.md
+          - repository/Sources/AviaryRecipes/AviaryRecipes.docc/Services.md
+          - repository/Sources/AviaryRecipes/AviaryRecipes.docc/Locks.md
+          - repository/Sources/AviaryRecipes/AviaryRecipes.docc/Leaders.md
+          - repository/Sources/AviaryRecipes/AviaryRecipes.docc/GroupsAndDiscovery.md
+          - repository/Sources/AviaryRecipes/AviaryRecipes.docc/ConfigurationAndCaches.md
+          - repository/Sources/AviaryRecipes/AviaryRecipes.docc/BarriersQueuesAndCounters.md
+          - repository/Sources/AviaryRecipes/AviaryRecipes.docc/Stores.md
+          - repository/Sources/AviaryRecipes/AviaryRecipes.docc/StoredObjects.md
+          - repository/Sources/AviaryRecipes/AviaryRecipes.docc/Recovery.md
+          - repository/Sources/AviaryRecipes/AviaryRecipes.docc/FromCuratorOrKazoo.md
+      - Examples:
+          - repository/Examples/README.md
+          - repository/Examples/OpenNetVM/README.md
+          - repository/Examples/OpenNetVM/Frames.md
+          - repository/Examples/MidoNet/README.md
+          - repository/Examples/MidoNet/Packets.md
+          - repository/Examples/Helix/README.md
+          - repository/Examples/Broker/README.md
+          - repository/Examples/Fetcher/README.md
+          - repository/Examples/Indexer/README.md
+          - repository/Examples/Services/Gateway/README.md
+          - repository/Examples/Services/KeyStore/README.md
+          - repository/Examples/Services/MasterWorker/README.md
+          - repository/Examples/Services/MetadataServers/README.md
+          - repository/Examples/Services/NameServer/README.md
+          - repository/Examples/Services/PIDFile/README.md
   - Internals:
+      - repository/ARCHITECTURE.md
       - protocol.md
-      - performance.md
+      - repository/Benchmarks/Costs.md
       - decisions/index.md
       - simulation.md
       - conformance/README.md
       - conformance/c-client.md
-      - conformance/pitfalls.md
+      - repository/Tests/Pitfalls.md
+      - repository/CONTRIBUTING.md
+      - repository/STYLE.md

@@ -21,7 +21,7 @@ GROUPS = {
     "console": "console console_* http_limits monitoring prometheus",
     "chart": "chart container kubernetes kubernetes_*",
     "examples": "example_libraries example_systems examples fault_matrix midonet midonet_* opennetvm_frames",
-    "manual": "manual procedures",
+    "manual": "manual procedures site",
 }
 
 # These depend on default or short timeouts, and so does every class with `has_real_timeouts`.
@@ -50,7 +50,7 @@ NOT_IN_CI = """administrators.Rebinding administrators.Sites.test_image administ
     opennetvm_frames.Overload drain.Priority releases.RecordingsOf0[45]0 administrators.Rules.test_a_login_error_*
     memory_shortage.Shortage.test_a_standby_*
     memory_shortage.Shortage.test_connections_that_* disk.FullDisk.test_room_is_made_*
-    disk.FullDisk.test_nothing_goes_early_*"""
+    disk.FullDisk.test_nothing_goes_early_* site"""
 
 MARKERS = {
     **dict.fromkeys(GROUPS, "a group of live tests"),
