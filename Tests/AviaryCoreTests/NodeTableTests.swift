@@ -118,6 +118,25 @@ struct NodeTableTests {
         kept.check()
     }
 
+    @Test func `a table that grows by several chunks at once leaves snapshots as they were`() {
+        var random = SeededRandom(seed: 1)
+        var (live, snapshots) = (Tables(), [Tables]())
+        for step in 0..<60 * NodeChunk.size {
+            _ = live.insert(Node(name: Self.bytes(4, from: step), data: Self.data(&random)))
+            if step % 700 == 0 { snapshots.append(live) }
+        }
+        for tables in snapshots + [live] { tables.check() }
+    }
+
+    @Test func `growth counts the arena that only a snapshot keeps`() {
+        var live = Tables()
+        for _ in 0..<NodeChunk.size { _ = live.insert(Node(name: [1], data: [2])) }
+        let snapshot = live
+        _ = live.insert(Node(name: [1], data: [2]))
+        #expect(live.table.retiredBytes == NodeChunk.size * 56 + NodeChunk.fullArenaBytes)
+        snapshot.check()
+    }
+
     @Test func `a write during a snapshot copies no other node's data, and later writes repack`() {
         var live = Tables()
         let ids = (0..<640).map { live.insert(Node(name: [1], data: Self.bytes(200, from: $0))) }

@@ -77,9 +77,11 @@ final class NodeChunk: @unchecked Sendable {
         return block
     }
 
-    /// Gives the node extra fields if it has none.
+    /// A change gives the node extra fields if it has none.
     subscript(extras slot: Int) -> NodeExtras {
-        get { extras[slot] }
+        @inline(__always) get {
+            extras.contains(slot) ? extras[slot] : NodeExtras(pzxid: records[slot].czxid)
+        }
         @inline(__always) _modify {
             if !extras.contains(slot) {
                 extras.insert(NodeExtras(pzxid: records[slot].czxid), at: slot)
@@ -182,6 +184,7 @@ final class NodeChunk: @unchecked Sendable {
     /// A full chunk may waste 44 bytes a node, and an empty one nothing.
     var isWasteful: Bool { wasteBytes > (nodeCount == 0 ? 0 : 768 + 32 * nodeCount) }
 
+    var hasPackedBytes: Bool { arenaEnd > 0 }
     var hasSpareRoom: Bool { Int(arenaEnd) < arena.count }
 
     /// Whether repacking would duplicate data that a snapshot keeps.

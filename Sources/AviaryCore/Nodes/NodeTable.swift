@@ -22,6 +22,7 @@ struct NodeTable: Sendable {
     @inline(__always)
     subscript(id: NodeID) -> Znode { Znode(chunks[id.chunk], id.slot) }
 
+    /// Ends the view with the closure, so that a later change does not copy the node's chunk.
     @inline(__always)
     func read<Value>(_ id: NodeID, _ body: (borrowing Znode) -> Value) -> Value { body(self[id]) }
 
@@ -155,7 +156,7 @@ struct NodeTable: Sendable {
         for index in chunks.indices.suffix(Self.maximumGrowth) where chunks[index].hasSpareRoom {
             let chunk = own(index)
             var arena = change(chunk, at: index) { chunk.repack() }
-            if !arena.isShared() { arenas.append(arena) }
+            if arena.isShared() { retiredBytes &+= arena.count } else { arenas.append(arena) }
         }
         for _ in 0..<min(1 + chunks.count / 16, Self.maximumGrowth) {
             let arena = arenas.popLast() ?? ByteBlock(count: NodeChunk.fullArenaBytes)

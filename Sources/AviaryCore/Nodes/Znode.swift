@@ -39,9 +39,7 @@ struct Znode: Sendable {
 
     // MARK: Extra fields
 
-    @inline(__always) private var extras: NodeExtras {
-        chunk.extras.contains(slot) ? chunk.extras[slot] : NodeExtras(pzxid: czxid)
-    }
+    @inline(__always) private var extras: NodeExtras { chunk[extras: slot] }
 
     @inline(__always) var owner: NodeOwner { extras.owner }
     @inline(__always) var numChildren: Int32 { extras.numChildren }
@@ -89,6 +87,13 @@ struct Znode: Sendable {
         if isLoose { return chunk.loose[slot].block.bytes(at: offset, count: count, of: self) }
         let start = Int(chunk.records[slot].extent.offset)
         return chunk.arena.bytes(at: start + offset, count: count, of: self)
+    }
+
+    /// For prefetching: loads from beside the reference counts that a write to this node checks.
+    @inline(__always)
+    func loadStorageHeaders() -> Int {
+        guard chunk.hasPackedBytes else { return chunk.loose.byteCount }
+        return chunk.loose.byteCount + Int(chunk.arena.bytes(at: 0, count: 1, of: self).byte(at: 0))
     }
 
     var dataBytes: [UInt8]? { dataIsNull ? nil : [UInt8](copying: data) }
