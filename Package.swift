@@ -48,15 +48,26 @@ let unoptimized: [SwiftSetting] = [
     .unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"], .when(configuration: .release))
 ]
 
+/// For code off the server's request path whose speed this leaves within 5%: it compiles a little faster.
+let compact: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
+
 /// Unit tests see the target's internals. On the command line, the flag would apply to every dependency as
 /// well. This way one build serves the release and its tests.
 let testable: [SwiftSetting] = [.unsafeFlags(["-enable-testing"])]
+
+/// Line tables for the expansions of `#expect`, and LLVM's check of its own input, take a tenth of the time to
+/// compile a test. A failed expectation reports its line anyway, and a debug build has both.
+let withoutLineTables: [SwiftSetting] = [
+    .unsafeFlags(
+        ["-Xfrontend", "-gnone", "-Xfrontend", "-disable-llvm-verify"],
+        .when(configuration: .release))
+]
 
 /// Optimizing a test takes longer than running it.
 func tests(_ name: String, of dependencies: [Target.Dependency], exclude: [String] = []) -> Target {
     .testTarget(
         name: name, dependencies: dependencies + ["TestSupport"], exclude: exclude,
-        swiftSettings: relaxed + unoptimized)
+        swiftSettings: relaxed + unoptimized + (sanitizer == nil ? withoutLineTables : []))
 }
 
 /// The release of `aviary` needs no Swift where it runs, and starts in half the time: the loader has
@@ -194,7 +205,7 @@ let package = Package(
         .target(
             name: "AviaryAdmin",
             dependencies: ["AviaryServer", "AviaryDoctor", "CConsole", nioHTTP1],
-            swiftSettings: strict + testable),
+            swiftSettings: strict + compact + testable),
         .target(
             name: "AviarySimulation",
             dependencies: ["AviaryStorage", nioCore, deque], swiftSettings: hot + testable),
@@ -218,7 +229,7 @@ let package = Package(
         ),
         .target(
             name: "AviaryBulkTools", dependencies: ["AviaryCommandLine", histogram, signals],
-            swiftSettings: strict + testable),
+            swiftSettings: strict + compact + testable),
         .target(
             name: "AviaryTools",
             dependencies: ["AviaryBulkTools", "AviaryRecipes", "AviaryDoctor", signals],

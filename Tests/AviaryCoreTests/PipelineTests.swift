@@ -94,7 +94,8 @@ struct PipelineTests {
         client.send(.getData) { $0.writeRead("/a", watch: false) }
         harness.persist()
         let replies = client.replies()
-        #expect(replies.map(\.xid) == [-1, 4, 5].map { $0 == -1 ? -1 : replies[Int($0) - 3].xid })
+        #expect(replies.count == 3)
+        #expect(replies.first?.xid == -1)
         #expect(replies.first?.event?.type == .nodeDataChanged)
         other.send(.getData) { $0.writeRead("/a", watch: false) }
         let seen = other.replies()

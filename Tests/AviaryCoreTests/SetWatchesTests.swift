@@ -48,7 +48,8 @@ struct SetWatchesTests {
         let client = harness.client(timeout: 10_000)
         client.send(frame(for: client))
         harness.advance(milliseconds: 2000)
-        #expect(client.replies().map(\.xid).filter { $0 != -1 } == [SpecialXid.ping, -8])
+        let xids: [Int32] = client.replies().map(\.xid).filter { $0 != -1 }
+        #expect(xids == [SpecialXid.ping, -8])
     }
 
     @Test func `a truncated setWatches fails without affecting the next one`() {

@@ -251,8 +251,8 @@ struct FeedReaderTests {
         let cursor = FeedCursor(history: .max, zxid: Zxid(0x1_0000_0002), digest: 77)
         let text = cursor.description
         #expect(FeedCursor(text) == cursor)
-        let odd = [
-            text + "0", " " + text, "c1+" + text.dropFirst(3), "c1" + "f" * 40, "c1" + "０" * 40,
+        let odd: [String] = [
+            "\(text)0", " \(text)", "c1+\(text.dropFirst(3))", "c1\("f" * 40)", "c1\("０" * 40)",
         ]
         for broken in odd + (0..<text.count).map({ String(text.prefix($0)) }) {
             #expect(FeedCursor(broken) == nil)

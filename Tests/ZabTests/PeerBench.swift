@@ -5,7 +5,18 @@ import NIOCore
 
 /// One member of three voters (1, 2 and 3), led by hand through what others and its disk do.
 struct PeerBench: ~Copyable {
-    var peer: QuorumPeer
+    /// The compiler checks each field of a noncopyable variable separately, in every test. A reference is one field.
+    private final class Storage {
+        var peer: QuorumPeer
+
+        init(_ peer: consuming QuorumPeer) { self.peer = peer }
+    }
+
+    private let storage: Storage
+    var peer: QuorumPeer {
+        _read { yield storage.peer }
+        _modify { yield &storage.peer }
+    }
     /// What the last step has ordered, as a server of ZooKeeper would: nothing about pasts, and no
     /// reports.
     var effects: [QuorumPeer.Effect] = []
@@ -24,7 +35,7 @@ struct PeerBench: ~Copyable {
         // Time is simulated, and short ticks keep the numbers in the tests readable.
         settings.tickTime = 100
         change(&settings)
-        peer = QuorumPeer(settings, recovered ?? QuorumPeer.Recovered(lastZxid: .zero))
+        storage = Storage(QuorumPeer(settings, recovered ?? QuorumPeer.Recovered(lastZxid: .zero)))
     }
 
     /// As the leader of its three voters tells it.
@@ -36,7 +47,7 @@ struct PeerBench: ~Copyable {
     @discardableResult
     mutating func step(_ event: QuorumPeer.Event) -> [QuorumPeer.Effect] {
         ordered.removeAll()
-        peer.step(event, at: Instant(milliseconds: time), into: &ordered)
+        storage.peer.step(event, at: Instant(milliseconds: time), into: &ordered)
         effects = ordered.flatMap(\.byLearner).compactMap(\.known)
         return effects.filter {
             if case .vote = $0 { return false }

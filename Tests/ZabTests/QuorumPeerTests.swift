@@ -59,8 +59,9 @@ struct QuorumPeerTests {
                 let progress = zip(servers, reached).map {
                     LearnerProgress(server: $0, acknowledged: $1)
                 }
-                let expected = (0...3).map { Zxid(Int64($0)) }.last { zxid in
-                    zxid == .zero || reached.filter { $0 >= zxid }.count > size / 2
+                let expected = (Int64(0)...3).map { Zxid($0) }.last { (zxid: Zxid) -> Bool in
+                    let count: Int = reached.count { $0 >= zxid }
+                    return zxid == .zero || count > size / 2
                 }
                 #expect(verifier.reached(by: progress) == expected)
             }

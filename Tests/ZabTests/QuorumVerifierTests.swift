@@ -9,8 +9,9 @@ struct QuorumVerifierTests {
     private func ids(_ numbers: [Int64]) -> [ServerID] { numbers.map { ServerID($0) } }
 
     private func subsets(_ count: Int) -> [[ServerID]] {
-        (0..<1 << count).map { code in
-            (0..<count).filter { code >> $0 & 1 == 1 }.map { ServerID(Int64($0)) }
+        (0..<1 << count).map { (code: Int) -> [ServerID] in
+            let bits = (0..<count).filter { (bit: Int) -> Bool in code >> bit & 1 == 1 }
+            return bits.map { ServerID(Int64($0)) }
         }
     }
 
