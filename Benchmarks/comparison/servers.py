@@ -120,7 +120,8 @@ class Member(harness.Server):
 
     def version(self):
         """Its own, where it tells ZooKeeper's too."""
-        found = re.search(r'ersion: (?:[0-9.]+-aviary-)?([0-9]+(?:\.[0-9]+)+)', rawclient.try_ask(self.address, 'srvr'))
+        found = re.search(r'ersion: (?:[0-9.]+-aviary-)?([0-9]+(?:\.[0-9]+)+(?:-rc\.[0-9]+)?)',
+                          rawclient.try_ask(self.address, 'srvr'))
         return found[1] if found else None
 
 

@@ -21,7 +21,8 @@ from harness.ensembles import AVIARY
 from harness.reconfig import Changing
 
 JSON_TYPES = {str: "string", bool: "boolean", int: "number", float: "number", list: "array", dict: "object"}
-VARIABLE = re.compile(r"\b(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun) [A-Z][a-z]{2}\b|0x[0-9a-f]+|(?:(?<!\w)-)?\d+(?:\.\d+)*")
+VARIABLE = re.compile(r"\b(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun) [A-Z][a-z]{2}\b|0x[0-9a-f]+"
+                      r"|(?:(?<!\w)-)?\d+(?:\.\d+)*(?:-rc\.\d+)?")
 
 # Each runs as text and with --json, in a new folder with `data`, `other`, `damaged` and `zoo.cfg`.
 FILE_COMMANDS = (

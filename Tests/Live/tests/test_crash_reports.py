@@ -179,13 +179,19 @@ class Release(PlantedFaults):
     def package(cls):
         dist = cls.directory / "dist"
         release = harness.ROOT / "Scripts/release"
-        cls.final = output(PROGRAM, "--version").split()[1]
+        cls.final, _, candidate = output(PROGRAM, "--version").split()[1].partition("-")
+        cls.candidate = candidate or "rc.1"
         output("env", "DPKG_DEB_COMPRESSOR_TYPE=none", release, "--program", PROGRAM, "--out", dist,
-               f"v{cls.final}-rc1")
+               f"v{cls.final}-{cls.candidate}")
         output("tar", "--extract", "--file", next(dist.glob("*.tar.gz")), "--directory", cls.directory)
         return next(cls.directory.glob("*/bin/aviary")), next(dist.glob("*.debug"))
 
     def test_the_package_of_a_candidate_precedes_that_of_its_release(self):
         version = output("dpkg-deb", "--field", next(self.directory.glob("dist/*.deb")), "Version").strip()
-        self.assertEqual(f"{self.final}~rc1", version)
+        self.assertEqual(f"{self.final}~{self.candidate}", version)
         output("dpkg", "--compare-versions", version, "lt", self.final)
+        output("dpkg", "--compare-versions", version, "gt", "0.6.0")
+
+    def test_the_chart_of_a_candidate_has_its_version(self):
+        chart = output("tar", "-xOf", next(self.directory.glob("dist/*.tgz")), "aviary/Chart.yaml")
+        self.assertIn(f"\nversion: {self.final}-{self.candidate}\n", chart)

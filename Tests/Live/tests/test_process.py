@@ -55,7 +55,7 @@ class Process(unittest.TestCase):
         # It is printed when the port is open, so that a client may be faster.
         line = harness.wait_until(lambda: re.search(r'(?m)^Aviary .*', server.log_text()), what='the start line')[0]
         if (harness.ROOT / '.git').exists():
-            self.assertRegex(line, r'^Aviary [0-9.]+\+[0-9a-f]{8,}(-dirty)? listens on ')
+            self.assertRegex(line, r'^Aviary [0-9.]+(-rc\.\d+)?\+[0-9a-f]{8,}(-dirty)? listens on ')
         self.assertIn(f'127.0.0.1:{server.port}', line)
         self.assertIn(str(server.data), line)
 
