@@ -71,7 +71,8 @@ def write(out, docs):
         text = f.read()
     documents = {unit: results.load(out, unit) for unit in UNITS}
     plots = Plots(os.path.join(out, 'benchmarks'))
-    appendix = ['# Benchmark tables', 'The figures of the [benchmarks](../benchmarks.md), which explain each workload.']
+    appendix = ['# Benchmark tables', 'These add to the [summary](../benchmarks.md), and share its method. '
+                '[Further benchmarks](../../Benchmarks/README.md) explains each workload.']
     for unit, document in documents.items():
         if unit == 'headline':  # Its figures are the summary.
             continue
