@@ -7,7 +7,9 @@ extension ServerCore {
     package var connectionViews: [ConnectionView] { connections.all.map(ConnectionView.init) }
     package var snapshotDue: SnapshotDue { snapshotPolicy.due(nodes: tree.nodeCount) }
 
-    package var statistics: Statistics { _read { yield context.statistics } }
+    /// Not a `_read`: Swift 6.3 would copy this large value into the coroutine's frame, which a caller
+    /// in another module may read after freeing it.
+    package var statistics: Statistics { context.statistics }
     package var watches: WatchTable { database.watches }
     package var digests: [(zxid: Zxid, digest: UInt64)] { Array(database.recentDigests) }
 
