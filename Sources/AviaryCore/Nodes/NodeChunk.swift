@@ -184,7 +184,6 @@ final class NodeChunk: @unchecked Sendable {
     /// A full chunk may waste 44 bytes a node, and an empty one nothing.
     var isWasteful: Bool { wasteBytes > (nodeCount == 0 ? 0 : 768 + 32 * nodeCount) }
 
-    var hasPackedBytes: Bool { arenaEnd > 0 }
     var hasSpareRoom: Bool { Int(arenaEnd) < arena.count }
 
     /// Whether repacking would duplicate data that a snapshot keeps.

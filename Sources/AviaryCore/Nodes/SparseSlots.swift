@@ -7,7 +7,7 @@ struct SparseSlots<Value: Sendable>: Sendable {
     private static var minimumCapacity: Int { max(1, 128 / MemoryLayout<Value>.stride) }
 
     var count: Int { occupied.nonzeroBitCount }
-    var byteCount: Int { values.count * MemoryLayout<Value>.stride }
+    var byteCount: Int { count * MemoryLayout<Value>.stride }
 
     @inline(__always)
     func contains(_ slot: Int) -> Bool { occupied &>> UInt64(truncatingIfNeeded: slot) & 1 != 0 }

@@ -89,13 +89,6 @@ struct Znode: Sendable {
         return chunk.arena.bytes(at: start + offset, count: count, of: self)
     }
 
-    /// For prefetching: loads from beside the reference counts that a write to this node checks.
-    @inline(__always)
-    func loadStorageHeaders() -> Int {
-        guard chunk.hasPackedBytes else { return chunk.loose.byteCount }
-        return chunk.loose.byteCount + Int(chunk.arena.bytes(at: 0, count: 1, of: self).byte(at: 0))
-    }
-
     var dataBytes: [UInt8]? { dataIsNull ? nil : [UInt8](copying: data) }
     /// The number of bytes that `writeData` writes.
     var dataFieldByteCount: Int { 4 + dataLength }

@@ -69,7 +69,7 @@ extension DataTree {
         for place in places {
             let node = nodes[NodeID(ids[place])]
             if node.nameLength > 0 { sum &+= UInt64(node.name.byte(at: 0)) }
-            sum &+= UInt64(node.numChildren) &+ UInt64(node.loadStorageHeaders())
+            sum &+= UInt64(node.numChildren)
         }
         Self.use(sum)
     }
