@@ -59,7 +59,12 @@ extension ServerDriver {
         let remedies = enter { core, effects, now in
             core.limitMemory(
                 to: limit, usedBytes: usedBytes(of: limit), sockets: sockets,
-                oldTrees: oldTrees.all, at: now, into: &effects)
+                oldTrees: oldTrees.all, at: now, into: &effects
+            ) {
+                // Under the lock, so that no other thread's measurement comes first. A trim blocks allocation anyway.
+                Memory.trim()
+                return usedBytes(of: limit)
+            }
         }
         if remedies.trims { trimmer.trim() }
         disk.hurriesSnapshots.store(remedies.hurriesSnapshots, ordering: .relaxed)

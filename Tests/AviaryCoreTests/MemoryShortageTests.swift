@@ -234,6 +234,27 @@ struct MemoryShortageTests {
         #expect(clients.count(where: isClosed) == 3)
     }
 
+    @Test(arguments: [(1_380_000, false), (1_580_000, true)])
+    func `released watches are returned to the system before anybody else suffers`(
+        trimmedBytes: Int, isStillShort: Bool
+    ) {
+        let clients = encryptedClients(30)
+        evict(watcher(of: 2000, named: "a"))
+        var (bytes, trims) = (1_580_000, 0)
+        for _ in 0..<3 {
+            harness.core.limitMemory(
+                to: Self.limit, usedBytes: bytes, at: harness.now, into: &harness.effects
+            ) {
+                (bytes, trims) = (trimmedBytes, trims + 1)
+                return bytes
+            }
+        }
+        #expect(trims == 1)
+        #expect(clients.contains(where: isClosed) == isStillShort)
+        let treeLimit = harness.core.memoryBudget.measured.treeLimitBytes
+        #expect((treeLimit <= use.tree) == isStillShort)
+    }
+
     @Test func `output in sockets delays large replies only while it drains`() {
         let (slow, waiting) = (harness.client(), harness.client())
         _ = waiting.create("/large", String(repeating: "x", count: 50_000))

@@ -20,6 +20,8 @@ struct MeasuredMemory: Hashable, Sendable {
     private var settledBytes = 0
     /// The tree's size when the process last grew.
     private var fittingTreeBytes = 0
+    /// The most that was held for clients and readers since the last urgent trim.
+    private var highestHeldBytes = 0
 
     /// The memory in use that no estimate covers; negative if they are too high.
     var overheadBytes: Int { use.residue - releasedBytes }
@@ -41,11 +43,21 @@ struct MeasuredMemory: Hashable, Sendable {
         return max(room + use.caches, thresholds.clientShare - min(0, margin) - use.held)
     }
 
+    /// Whether released memory must go back to the system before this measurement counts. Otherwise it
+    /// would close connections, and refuse writes, to make room that is already free.
+    mutating func takeUrgentTrim(before next: MemoryUse) -> Bool {
+        guard next.total > thresholds.exhausted, highestHeldBytes - next.held > thresholds.notable
+        else { return false }
+        highestHeldBytes = next.held
+        return true
+    }
+
     mutating func record(_ next: MemoryUse, limitBytes: Int) {
         let freedBytes = use.releasable - next.releasable
         (use, thresholds) = (next, MemoryThresholds(limit: limitBytes))
         releasedBytes = max(0, min(releasedBytes + freedBytes, use.unexplained - baselineBytes))
         if releasedBytes == 0 { baselineBytes = use.unexplained }
+        highestHeldBytes = max(highestHeldBytes, use.held)
         cacheLimitBytes = max(0, spareBytes())
         limitBuffers()
         limitTree()

@@ -10,19 +10,22 @@ extension ServerCore {
 
     /// Sets the memory limit, which may change while the server runs, and relieves a shortage.
     ///
-    /// - Parameter usedBytes: the measured memory of the process, if it counts against the limit.
+    /// - Parameters:
+    ///   - usedBytes: the measured memory of the process, if it counts against the limit.
+    ///   - trim: returns free pages to the system, and measures again. Precedes the last resort.
     @discardableResult
     package mutating func limitMemory(
         to bytes: Int, usedBytes: Int? = nil, sockets: SocketUse = SocketUse(),
         oldTrees: [OldTree] = [],
-        at time: Now? = nil, into output: inout StepEffects
+        at time: Now? = nil, into output: inout StepEffects, trim: () -> Int? = { nil }
     ) -> MemoryRemedies {
         enter(&output, at: time)
         defer { leave(&output) }
         var budget = MemoryBudget(limitBytes: bytes, settings)
-        let use = memoryUse(processBytes: usedBytes, sockets: sockets, oldTrees: oldTrees)
+        var use = memoryUse(processBytes: usedBytes, sockets: sockets, oldTrees: oldTrees)
         if usedBytes != nil, isTreeLoaded {
             budget.measured = memoryBudget.measured
+            if budget.measured.takeUrgentTrim(before: use) { use.process = trim() ?? usedBytes }
             budget.measured.record(use, limitBytes: bytes)
         }
         let former = exchange(&connections.buffers.budget, with: budget)

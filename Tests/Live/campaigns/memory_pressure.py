@@ -1,7 +1,8 @@
 """Runs three members with TLS beside a watch leak, slow feed readers, overwrites and rolling restarts.
 
 A member is killed if its anonymous memory exceeds the limit. Exits with 1 if a member dies, a write is refused,
-a session other than the leaking one is lost, or nobody gets the lock for half a session timeout.
+a client other than the leaking one is closed for memory or loses its session, or nobody gets the lock for half a
+session timeout.
 """
 
 import argparse
@@ -162,6 +163,8 @@ class Campaign:
         self.failures += [f"member {member.identity} is dead" for member in members if not member.is_running]
         for member in self.ensemble.running:
             self.count_remedies(member)
+            if "it is among the largest" in member.log_text():
+                self.failures.append(f"member {member.identity} closed innocent clients")
             for ended in ("feed listings", "snapshot"):
                 self.counts[f"ended {ended}"] += member.log_text().count(f"ended the {ended}")
         self.report()
