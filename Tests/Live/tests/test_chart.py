@@ -246,3 +246,13 @@ class Rendering(unittest.TestCase):
     def test_the_default_image_has_the_version_of_the_program(self):
         version = subprocess.check_output([harness.BIN / "aviary", "--version"], text=True).split()[1]
         self.assertIn(f'image: "aviary:{version}"', self.render({}).stdout)
+
+    def test_the_chart_of_a_candidate_precedes_its_release(self):
+        def numbers(pattern):
+            found = re.search(pattern, (harness.ROOT / "Packaging/helm/aviary/Chart.yaml").read_text(), re.MULTILINE)
+            return [int(each) for each in found[1].split(".")], bool(found[2])
+
+        own, is_prerelease = numbers(r"^version: ([\d.]+)(-?)")
+        release, is_candidate = numbers(r"^appVersion: ([\d.]+)(-?)")
+        self.assertFalse(is_prerelease)
+        self.assertTrue([0, 6, 0] < own < release if is_candidate else own == release, own)
