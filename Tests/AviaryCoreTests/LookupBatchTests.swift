@@ -53,6 +53,23 @@ struct LookupBatchTests {
         #expect(batch(joined([get(long, by: client)])).end == 0)
     }
 
+    @Test func `the sets of a long multi are taken a batch at a time`() throws {
+        let paths = (0..<100).map { "/\($0)" }
+        let bytes = joined([multi(setting: paths, by: harness.client())])
+        let hasher = harness.core.tree.hasher
+        var operations = MultiBody(JuteReader(bytes.raw))
+        var (hashes, counts, end) = ([UInt32](), [Int](), 12)
+        for _ in 0..<3 {
+            try operations.reader.skip(end - operations.reader.position)
+            let found = LookupBatch(setsOf: operations, hasher: hasher)
+            hashes += (0..<found.count).map { found.hashes[$0] }
+            counts.append(found.count)
+            end = found.end
+        }
+        #expect(counts == [64, 36, 0])
+        #expect(hashes == paths.map { Array($0.utf8) }.map { hasher.hash($0.raw) })
+    }
+
     @Test func `damaged requests yield a batch within the input`() {
         var random = SeededRandom(seed: 11)
         let client = harness.client()
@@ -72,7 +89,7 @@ struct LookupBatchTests {
         }
     }
 
-    @Test func `pipelined reads of a large tree are answered in order`() {
+    @Test func `a large tree answers pipelined reads in order, and applies a long multi`() {
         let client = harness.client()
         for number in 0..<LookupBatch.minimumNodes {
             harness.core.database.tree.load(
@@ -84,5 +101,13 @@ struct LookupBatchTests {
         let replies = client.replies()
         #expect(replies.map { Int($0.xid) } == numbers)
         #expect(replies.map { $0.error == 0 } == numbers.map { $0 < LookupBatch.minimumNodes })
+
+        let paths = (0..<1000).map { "/\($0 * 7)" }
+        client.send(multi(setting: paths, by: client))
+        #expect(client.replies().map(\.error) == [0])
+        let versions = paths.map { path in
+            harness.core.tree.find(Path(path)).map { harness.core.tree.stat(of: $0).version }
+        }
+        #expect(versions == paths.map { _ in 1 })
     }
 }

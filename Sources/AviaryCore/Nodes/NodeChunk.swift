@@ -90,6 +90,19 @@ final class NodeChunk: @unchecked Sendable {
         }
     }
 
+    /// Counts descendants for a node, and for its ancestors while they are in this chunk.
+    ///
+    /// - Returns: the first ancestor that is not.
+    @inline(never)
+    func changeDescendants(from first: NodeID, by change: Int32) -> NodeID {
+        var id = first
+        repeat {
+            self[extras: id.slot].descendantCount += change
+            id = records[id.slot].parent
+        } while id != .none && id.chunk == first.chunk
+        return id
+    }
+
     @inline(__always)
     func setStat(_ stat: StatPersisted, at slot: Int) {
         (records[slot].czxid, records[slot].mzxid) = (stat.czxid, stat.mzxid)
@@ -210,20 +223,35 @@ final class NodeChunk: @unchecked Sendable {
         return exchange(&arena, with: packed)
     }
 
+    /// Reads through local copies and copies neighbours together: a `Znode` for each node would cost
+    /// more in reference counting than its bytes do to move.
     private func moveSmallNodes(to packed: inout ByteBlock) {
-        var (large, end) = (SparseSlots<LooseBytes>(), 0)
+        let (owner, former) = (Znode(self, 0), loose)
+        let source = arena.bytes(at: 0, count: Int(arenaEnd), of: owner)
+        var (large, end, run) = (SparseSlots<LooseBytes>(), 0, 0..<0)
         for slot in 0..<Self.size {
-            let node = Znode(self, slot)
-            let (nameLength, dataLength) = (node.nameLength, node.dataLength)
-            if nameLength + dataLength > Self.maximumPackedBytes {
-                large.insert(loose[slot], at: slot)
+            var extent = records[slot].extent
+            let offset = Int(extent.offset)
+            if former.contains(slot) || offset != run.upperBound {
+                if !run.isEmpty { packed.write(source.extracting(run), at: end - run.count) }
+                run = offset..<offset
+            }
+            if !former.contains(slot) {
+                run = run.lowerBound..<offset + extent.byteCount
+            } else if former[slot].isPackable {
+                extent.nameLength = UInt8(former[slot].nameLength)
+                extent.dataLength = UInt8(former[slot].dataLength)
+                let bytes = former[slot].block.bytes(at: 0, count: extent.byteCount, of: owner)
+                if !bytes.isEmpty { packed.write(bytes, at: end) }
+            } else {
+                large.insert(former[slot], at: slot)
                 continue
             }
-            if nameLength + dataLength > 0 { packed.write(node.nameAndData, at: end) }
-            records[slot].extent = NodeRecord.Extent(
-                offset: UInt16(end), nameLength: UInt8(nameLength), dataLength: UInt8(dataLength))
-            end += nameLength + dataLength
+            extent.offset = UInt16(end)
+            records[slot].extent = extent
+            end += extent.byteCount
         }
+        if !run.isEmpty { packed.write(source.extracting(run), at: end - run.count) }
         loose = large
     }
 

@@ -88,6 +88,12 @@ struct NodeTable: Sendable {
         own(id.chunk).setStat(stat, at: id.slot)
     }
 
+    /// Changes the number of descendants of a node and of all its ancestors.
+    mutating func changeDescendants(from first: NodeID, by change: Int32) {
+        var id = first
+        while id != .none { id = own(id.chunk).changeDescendants(from: id, by: change) }
+    }
+
     /// Sets only the data. For nodes that the digest does not cover.
     mutating func setData(_ data: RawSpan?, of id: NodeID) {
         setData(data, of: id, in: own(id.chunk))

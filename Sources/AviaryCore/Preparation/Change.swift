@@ -130,7 +130,14 @@ extension WritePreparer {
     ) -> Bool {
         outstanding.begin()
         var operations = MultiBody(request.reader)
+        let gainsByPrefetching =
+            tree.nodeCount >= LookupBatch.minimumNodes
+            && request.reader.remaining > LookupBatch.maximumBytes
+        var prefetched = gainsByPrefetching ? 0 : Int.max
         for index in 0..<request.operationCount {
+            if operations.reader.position >= prefetched {
+                prefetched = tree.prefetch(setsOf: operations)
+            }
             let code = operations.nextOfRead()
             do throws(ZooKeeperError) {
                 try prepare(code, &operations.reader, for: requester, in: tree, into: &entry)

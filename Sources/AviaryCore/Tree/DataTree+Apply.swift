@@ -465,11 +465,7 @@ extension DataTree {
 
     private mutating func changeChildren(of parent: NodeID, by change: Int32, first: NodeID) {
         nodes[extras: parent].changeChildren(by: change, first: first)
-        var ancestor = nodes[parent].parent
-        while ancestor != .none {
-            nodes[extras: ancestor].descendantCount += change
-            ancestor = nodes[ancestor].parent
-        }
+        nodes.changeDescendants(from: nodes[parent].parent, by: change)
     }
 
     private mutating func setACL(of id: NodeID, _ acl: [ACL]) {

@@ -28,6 +28,18 @@ struct LookupBatch {
         }
     }
 
+    /// Collects the paths of a multi's next operations, as long as they set data. `end` is a
+    /// position in the multi's reader.
+    init(setsOf operations: MultiBody, hasher: ByteHasher) {
+        var rest = copy operations
+        end = rest.reader.position
+        while count < hashes.count, (try? rest.next()) == .setData,
+            (try? add(.setData, from: &rest.reader, hasher)) != nil
+        {
+            end = rest.reader.position
+        }
+    }
+
     private mutating func add(_ request: JuteReader, _ hasher: ByteHasher) throws(WireError) {
         var body = MultiBody(request)
         guard let code = OpCode(rawValue: try RequestHeader(from: &body.reader).type) else {
@@ -86,5 +98,16 @@ extension DataTree {
         let batch = LookupBatch(bytes, from: offset, hasher: hasher)
         prefetch(batch)
         return batch.end
+    }
+
+    /// For a multi that is too long for a batch of requests. Its leading sets are prefetched as it
+    /// is prepared.
+    ///
+    /// - Returns: the position at which to call this again.
+    @inline(never)
+    func prefetch(setsOf operations: MultiBody) -> Int {
+        let batch = LookupBatch(setsOf: operations, hasher: hasher)
+        prefetch(batch)
+        return batch.count == 0 ? .max : batch.end
     }
 }
