@@ -62,7 +62,7 @@ extension ServerDriver {
                 oldTrees: oldTrees.all, at: now, into: &effects
             ) {
                 // Under the lock, so that no other thread's measurement comes first. A trim blocks allocation anyway.
-                Memory.trim()
+                trimmer.trimNow()
                 return usedBytes(of: limit)
             }
         }
