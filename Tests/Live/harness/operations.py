@@ -1,5 +1,7 @@
 """Requests as pairs of an operation code and a record, for `RawClient.call(*request)`, pipelines and multis."""
 
+import base64
+import hashlib
 import struct
 
 from harness import rawclient
@@ -12,6 +14,11 @@ SYSTEM_ERROR = -1
 QUOTA_EXCEEDED = -125
 EVENT_XID = -1
 PING_FRAME = struct.pack(">iii", 8, rawclient.PING_XID, rawclient.PING)
+
+
+def digest_id(user: str, password: str) -> str:
+    """How an ACL of the scheme `digest` names a user."""
+    return f"{user}:{base64.b64encode(hashlib.sha1(f'{user}:{password}'.encode()).digest()).decode()}"
 
 
 def create(path, data=b"", flags=0):

@@ -3,7 +3,6 @@
 import base64
 import concurrent.futures
 import contextlib
-import hashlib
 import json
 import os
 import shutil
@@ -28,7 +27,7 @@ NO_WORDS = "4lw.commands.whitelist=srvr"
 
 
 def digest(user, password="pw"):
-    return f"digest:{user}:{base64.b64encode(hashlib.sha1(f'{user}:{password}'.encode()).digest()).decode()}"
+    return f"digest:{operations.digest_id(user, password)}"
 
 
 def with_password(user):

@@ -9,7 +9,7 @@ one client. Lost sessions are those of the worst round. Memory is the largest me
 CPU time is that of all members. The throughput counts those clients' writes, and a flood's.
 
 `swift_holder` runs the RecipePeer beside each program, to compare the Swift clients too. If the earlier release has
-none, both sides run this build's.
+none, both sides run this build's, which is built if it is missing.
 
 The exit status is 1 if a figure got worse, or a run did not finish. Use an idle machine.
 AVIARY_BIN names another directory than .build/release for this build.
@@ -24,6 +24,7 @@ import json
 import os
 import pathlib
 import shutil
+import subprocess
 import sys
 import textwrap
 import unittest
@@ -54,7 +55,9 @@ def parse() -> argparse.Namespace:
         parser.error(f"there is no {harness.BIN / 'aviary'}; build it with Scripts/build")
     peer = large_clients.swift_client(str(harness.BIN / "aviary"))
     if "swift_holder" in (options.scenarios or SCENARIOS) and not peer.exists():
-        parser.error(f"there is no {peer}; build it with Scripts/build --product RecipePeer")
+        subprocess.run([harness.ROOT / "Scripts/build", "--product", "RecipePeer"], stdout=sys.stderr)
+        if not peer.exists():
+            parser.error(f"could not build {peer}")
     return options
 
 

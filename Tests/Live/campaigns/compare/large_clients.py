@@ -1,8 +1,7 @@
 """Clients that are large, but innocent. No safeguard should act on them."""
 
-import base64
 import contextlib
-import hashlib
+import enum
 import os
 import pathlib
 import ssl
@@ -12,6 +11,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
+import harness
 from campaigns.compare.observation import Tally
 from harness import bulk, loads, operations, rawclient
 from harness.deployment import Host
@@ -35,17 +35,31 @@ class Seat(NamedTuple):
     client: rawclient.RawClient
 
 
+class Failure(enum.Enum):
+    REFUSED = enum.auto()
+    EXPIRED = enum.auto()
+
+    def count(self, tally: Tally) -> None:
+        tally.refused_sessions += self is Failure.REFUSED
+        tally.lost_sessions += self is Failure.EXPIRED
+
+
 def connect(host: Host, tls: ssl.SSLContext, session: Session | None = None) -> rawclient.RawClient:
     return rawclient.RawClient((host.ip, SECURE_PORT), SESSION_MILLISECONDS, session, limit=30, tls=tls)
 
 
-def find_seat(hosts: list[Host], first: int, tls: ssl.SSLContext, session: Session | None) -> Seat | None:
-    """Tries each member once. None if all refuse."""
+def find_seat(hosts: list[Host], first: int, tls: ssl.SSLContext, session: Session | None) -> Seat | Failure:
+    """Tries each member once."""
     for offset in range(len(hosts)):
         host = hosts[(first + offset) % len(hosts)]
-        with contextlib.suppress(OSError, rawclient.Refused):
+        try:
             return Seat(host, connect(host, tls, session))
-    return None
+        except rawclient.Refused:
+            if session:
+                return Failure.EXPIRED
+        except OSError:
+            continue
+    return Failure.REFUSED
 
 
 def is_served(client: rawclient.RawClient) -> bool:
@@ -70,10 +84,10 @@ class IdleFleet:
         """Resumes the sessions, evenly spread. None opens a new one."""
         with ThreadPoolExecutor(CONNECTING_AT_ONCE) as pool:
             for seat in pool.map(lambda at: find_seat(hosts, at, self.tls, sessions[at]), range(len(sessions))):
-                if seat:
+                if isinstance(seat, Seat):
                     self.seats.append(seat)
                 else:
-                    self.tally.refused_sessions += 1
+                    seat.count(self.tally)
                 self.keep_alive()
 
     def move(self, stopped: Host, others: list[Host]) -> None:
@@ -107,8 +121,8 @@ def control(hosts: list[Host], tls: ssl.SSLContext, tally: Tally) -> None:
     watches = operations.watch_existing(paths)
     session = None
     for attempt in range(CONTROLLER_ATTEMPTS):
-        if not (seat := find_seat(hosts, 1 + attempt, tls, session)):
-            tally.refused_sessions += 1
+        if isinstance(seat := find_seat(hosts, 1 + attempt, tls, session), Failure):
+            seat.count(tally)
             return
         session = seat.client.session
         with contextlib.closing(seat.client.socket), contextlib.suppress(OSError):
@@ -124,7 +138,7 @@ def control(hosts: list[Host], tls: ssl.SSLContext, tally: Tally) -> None:
 
 def change_password(host: Host, tls: ssl.SSLContext, tally: Tally) -> None:
     """Clients at one address send their old password and their new one. Their user is in the ACL of the root."""
-    acl = [(31, "digest", f"app:{base64.b64encode(hashlib.sha1(b'app:new').digest()).decode()}")]
+    acl = [(31, "digest", operations.digest_id("app", "new"))]
     root_acl = rawclient.text("/") + rawclient.acl_list(acl + rawclient.ANYONE) + struct.pack(">i", -1)
     secret = rawclient.create_record("/secret", b"", acl=acl)
     loads.send_all(host, [(operations.SET_ACL, root_acl), (rawclient.CREATE, secret)])
@@ -144,8 +158,8 @@ def change_password(host: Host, tls: ssl.SSLContext, tally: Tally) -> None:
 
 def swift_client(program: str) -> pathlib.Path:
     """The RecipePeer that was built with a server, or else this build's."""
-    own = pathlib.Path(program).with_name("RecipePeer")
-    return own if own.exists() else PEER
+    built = (peer for peer in (pathlib.Path(program).with_name("RecipePeer"), PEER) if peer.exists())
+    return next(built, harness.ROOT / ".build/release/RecipePeer")
 
 
 def hold_lock(host: Host, peer: pathlib.Path, credentials: pathlib.Path, tally: Tally) -> None:
