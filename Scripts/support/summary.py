@@ -89,7 +89,7 @@ def summarize(steps: list[Step], listing: str, is_ci: bool) -> tuple[list[str], 
     lines += [f"FAILED {step.title}: {failure}" for step in steps for failure in step.failures]
     failed, skipped = sum(len(step.failures) for step in steps), sum(len(step.skips) for step in steps)
     if is_ci and unexpected:
-        lines.append("FAILED: in CI, a skip is a failure unless Tests/expected-skips.txt lists it")
+        lines.append("FAILED: in CI and with --step, a skip is a failure unless Tests/expected-skips.txt lists it")
         failed, skipped = failed + unexpected, skipped - unexpected
     lines.append(f"{sum(step.passed for step in steps)} passed, {failed} failed, {skipped} skipped")
     return lines, failed == 0

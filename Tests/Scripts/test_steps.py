@@ -45,7 +45,17 @@ class Steps(unittest.TestCase):
     def test_a_step_records_its_failure_and_keeps_the_logs_of_others(self):
         self.run_script("--step", "torture", failing="torture")
         self.run_script("--step", "model")
+        self.run_script()
         self.assertRegex((self.root / ".build/test-logs/full/torture/steps").read_text(), r"\n1\t.*torture\n$")
+
+    def test_a_step_that_was_skipped_does_not_pass(self):
+        (self.root / "bin/python3").unlink()
+        for name in ("Scripts/support/summary.py", "Tests/expected-skips.txt"):
+            (self.root / name).parent.mkdir(exist_ok=True)
+            shutil.copy(ROOT / name, self.root / name)
+        (self.root / "Scripts/torture").write_text("#!/bin/sh\necho 'SKIPPED torture (needs root)'\n")
+        for name, status in (("torture", 1), ("model", 0)):
+            self.assertEqual(status, self.run_script("--step", name, "--no-install")[0].returncode, name)
 
     def test_an_unknown_step_runs_nothing(self):
         for name in ("tortur", "smoke", "t.*", "", "../torture", "--list"):
