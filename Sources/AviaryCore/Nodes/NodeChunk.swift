@@ -223,35 +223,20 @@ final class NodeChunk: @unchecked Sendable {
         return exchange(&arena, with: packed)
     }
 
-    /// Reads through local copies and copies neighbours together: a `Znode` for each node would cost
-    /// more in reference counting than its bytes do to move.
     private func moveSmallNodes(to packed: inout ByteBlock) {
-        let (owner, former) = (Znode(self, 0), loose)
-        let source = arena.bytes(at: 0, count: Int(arenaEnd), of: owner)
-        var (large, end, run) = (SparseSlots<LooseBytes>(), 0, 0..<0)
+        var (large, end) = (SparseSlots<LooseBytes>(), 0)
         for slot in 0..<Self.size {
-            var extent = records[slot].extent
-            let offset = Int(extent.offset)
-            if former.contains(slot) || offset != run.upperBound {
-                if !run.isEmpty { packed.write(source.extracting(run), at: end - run.count) }
-                run = offset..<offset
-            }
-            if !former.contains(slot) {
-                run = run.lowerBound..<offset + extent.byteCount
-            } else if former[slot].isPackable {
-                extent.nameLength = UInt8(former[slot].nameLength)
-                extent.dataLength = UInt8(former[slot].dataLength)
-                let bytes = former[slot].block.bytes(at: 0, count: extent.byteCount, of: owner)
-                if !bytes.isEmpty { packed.write(bytes, at: end) }
-            } else {
-                large.insert(former[slot], at: slot)
+            let node = Znode(self, slot)
+            let (nameLength, dataLength) = (node.nameLength, node.dataLength)
+            if nameLength + dataLength > Self.maximumPackedBytes {
+                large.insert(loose[slot], at: slot)
                 continue
             }
-            extent.offset = UInt16(end)
-            records[slot].extent = extent
-            end += extent.byteCount
+            if nameLength + dataLength > 0 { packed.write(node.nameAndData, at: end) }
+            records[slot].extent = NodeRecord.Extent(
+                offset: UInt16(end), nameLength: UInt8(nameLength), dataLength: UInt8(dataLength))
+            end += nameLength + dataLength
         }
-        if !run.isEmpty { packed.write(source.extracting(run), at: end - run.count) }
         loose = large
     }
 
