@@ -6,6 +6,8 @@ extension QuorumPeer {
         case diskStalled
         /// A quorum's tree differs from this server's.
         case digestMismatch
+        /// An election's result was overturned at once, before this server served.
+        case lostRace
 
         // A leader's reasons.
         /// Too few voters connected in time, or are still following.

@@ -530,13 +530,26 @@ package struct QuorumPeer: ~Copyable, Sendable {
         }
     }
 
+    /// A leader that is lost this early has merely lost a race, and has not failed.
+    private func isElectionRecent(at now: Instant) -> Bool {
+        now < electedAt.adding(milliseconds: settings.silenceLimit / 3)
+    }
+
+    /// Tells the operator the harmless cause of a reason, if it has one.
+    private func reported(_ reason: StepDownReason, at now: Instant) -> StepDownReason {
+        guard role == .looking else {
+            let isAnnounced = reason == .leaderLost && handOver?.epoch == phase.epoch
+            return isAnnounced ? .leaderHandedOver : reason
+        }
+        let isEarly = failures < QuorumSettings.commonFailures && isElectionRecent(at: now)
+        return isEarly && (reason == .notWanted || reason == .leaderLost) ? .lostRace : reason
+    }
+
     private mutating func leave(
         _ reason: StepDownReason, at now: Instant, into effects: inout [Effect]
     ) {
         lastStepDownReason = reason
-        let isAnnounced =
-            reason == .leaderLost && role != .looking && handOver?.epoch == phase.epoch
-        effects.append(.report(.steppedDown(isAnnounced ? .leaderHandedOver : reason)))
+        effects.append(.report(.steppedDown(reported(reason, at: now))))
         // Record the commit point now, since no further heartbeat will. If this server has just
         // refused a leader that lacks committed transactions, it needs the commit point to refuse
         // that leader again after a restart.
@@ -547,10 +560,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         case .reconfigured(let leader), .replaced(let leader): appointed = leader
         case .voterAhead(_, let epoch): epochToPass = max(epochToPass, epoch)
         case .leaderLost, .leaderSilent, .leaderStalled:
-            // A leader that is lost right after the election has merely lost a race, so it is not
-            // recorded as failed.
-            let hasWaited = electedAt.adding(milliseconds: settings.silenceLimit / 3) <= now
-            if let leader = phase.learner?.leader, hasWaited {
+            if let leader = phase.learner?.leader, !isElectionRecent(at: now) {
                 election.failed.servers.removeAll { $0 == leader }
                 election.failed.servers.append(leader)
                 election.failed.passedOverUntil = now.adding(milliseconds: settings.passOverTime)

@@ -52,10 +52,14 @@ extension QuorumSettings {
     /// four in a row, and a candidate that holds it up for a third of `silenceLimit` is deposed.
     var fitSyncLimit: Int64 { silenceLimit / 3 / 4 }
 
-    /// The least time from the start of a failed attempt until a learner connects again. The first
-    /// two failures cause no delay, because they are common when the leader changes.
+    /// This many attempts in a row commonly fail when the leader changes.
+    static let commonFailures = 2
+
+    /// The least time from the start of a failed attempt until a learner connects again. Common
+    /// failures cause no delay.
     func retryDelay(afterFailures failures: Int) -> Int64 {
-        failures < 3 ? 0 : min(leaderConnectDelay << min(failures - 3, 16), silenceLimit / 2)
+        let doublings = failures - Self.commonFailures - 1
+        return doublings < 0 ? 0 : min(leaderConnectDelay << min(doublings, 16), silenceLimit / 2)
     }
 
     /// How long a deposed leader and its learners may serve beside a new leader: one timeout for

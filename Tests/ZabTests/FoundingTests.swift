@@ -265,6 +265,21 @@ struct FoundingTests {
         #expect((bench.vote?.leader == ServerID(3)) == wasLost)
     }
 
+    @Test(arguments: [(15, 2), (9000, 0)] as [(Int64, Int64)])
+    func `only the first attempts that fail at once are reported as lost races`(
+        spent: Int64, races: Int64
+    ) {
+        var bench = PeerBench(1, with: .complete())
+        bench.step(.voterLost(ServerID(2)))
+        for round: Int64 in 1...3 {
+            bench.hear(3, .complete(), round: round)
+            bench.step(.leaderConnected(LinkID(UInt64(round))))
+            bench.time += spent
+            bench.step(.leaderLost(LinkID(UInt64(round))))
+            #expect(bench.reports == [.steppedDown(round <= races ? .lostRace : .leaderLost)])
+        }
+    }
+
     @Test(arguments: [0, 40, 100] as [Int64])
     func `the time spent on a failed attempt counts towards the backoff`(spent: Int64) {
         var bench = PeerBench(1, with: .complete())

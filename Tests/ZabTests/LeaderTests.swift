@@ -58,6 +58,7 @@ struct LeaderTests {
         #expect(bench.peer.lastStepDownReason == nil)
         #expect(bench.step(.vote(wish(2), from: ServerID(1))).contains(.disconnectLearners))
         #expect(bench.peer.lastStepDownReason == .notWanted)
+        #expect(bench.reports == [.steppedDown(.lostRace)])
     }
 
     @Test func `a new leader stays if a voter backs it again or is already connected`() {

@@ -119,6 +119,12 @@ struct LearnerTests {
         #expect(Set(tried) == bench.voters)
     }
 
+    @Test func `a leader that has served is reported as lost, however recent its election`() {
+        var bench = serving()
+        bench.step(.leaderLost(link))
+        #expect(bench.reports == [.steppedDown(.leaderLost)])
+    }
+
     @Test func `a learner stops reconnecting after connectToLearnerMasterLimit`() {
         var bench = learner { $0.connectToLearnerMasterLimit = 1 }
         bench.step(.leaderLost(link))

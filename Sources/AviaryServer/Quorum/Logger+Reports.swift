@@ -69,8 +69,9 @@ extension Logger {
         case .replaced(let leader), .reconfigured(let leader):
             notice("changing role after a reconfiguration", metadata: ["leader": "\(leader)"])
         default:
+            let isHarmless = reason.isPlanned || reason == .lostRace
             log(
-                level: reason.isPlanned ? .notice : .warning, "starting a leader election",
+                level: isHarmless ? .notice : .warning, "starting a leader election",
                 metadata: ["reason": "\(reason.words)"])
         }
     }
@@ -103,6 +104,7 @@ extension QuorumPeer.StepDownReason {
         switch self {
         case .noQuorum: "no quorum of followers"
         case .notWanted: "too few voters are left to form a quorum"
+        case .lostRace: "the result of the last one did not hold"
         case .zxidsUsedUp: "zxid rollover; the next leader begins a new epoch"
         case .resigned: "handing over the lead"
         case .handOverRequested: "an administrator has asked for another leader"
