@@ -68,11 +68,11 @@ class FullDisk(unittest.TestCase):
     def fill(self):
         """The name of a file that takes all the room that is left."""
         filler = self.folder / 'filler'
-        with open(filler, 'wb') as file:
+        # A buffer could keep the rest of a short write, and fail again when the file is closed.
+        with open(filler, 'wb', buffering=0) as file:
             try:
                 while True:
                     file.write(bytes(1 << 16))
-                    file.flush()
             except OSError:
                 return filler
 
