@@ -3,9 +3,7 @@
 Tests/Packaging/run builds the image's layout, and starts it as root.
 """
 
-import base64
 import contextlib
-import hashlib
 import json
 import pathlib
 import re
@@ -14,7 +12,7 @@ import tempfile
 import unittest
 
 import harness
-from harness import admin, certificates, marks, rawclient
+from harness import admin, certificates, marks, operations, rawclient
 from harness.containers import Container, Images
 from harness.private_network import private_network
 
@@ -102,8 +100,8 @@ class Image(unittest.TestCase):
                                    ZOO_MY_ID=server, AVIARY_CONFIG="initLimit=20")
             self.serving(container)
             container.kill()
-            digest = base64.b64encode(hashlib.sha1(f"super:{password}".encode()).digest()).decode()
-            self.assertIn(f"superDigest=super:{digest}\n", (self.volume("/conf") / "zoo.cfg").read_text())
+            digest = operations.digest_id("super", password)
+            self.assertIn(f"superDigest={digest}\n", (self.volume("/conf") / "zoo.cfg").read_text())
         self.assertIn("/data/myid exists and has 1", container.log.read_text())
         self.assertNotIn("replaces the value", container.log.read_text())
 

@@ -1,9 +1,6 @@
 """Drives a live server with cli_mt, the shell of Apache's C client."""
-import base64
-import hashlib
-
 import harness
-from harness import rawclient
+from harness import operations, rawclient
 from harness.cshell import CLI, DATE, needs_cli
 from harness.shell import Shell
 
@@ -94,8 +91,7 @@ class CShell(ShellCase):
         self.expect_event('CREATED', self.path + '/later')
 
     def test_authentication_opens_a_protected_node(self):
-        digest = base64.b64encode(hashlib.sha1(b'bob:pw').digest()).decode()
-        self.other.create(self.path + '/own', b'mine', acl=[(31, 'digest', 'bob:' + digest)])
+        self.other.create(self.path + '/own', b'mine', acl=[(31, 'digest', operations.digest_id('bob', 'pw'))])
         self.run_line('get PATH/own', r'PATH/own: rc = -102\n')
         self.shell.type('addauth digest bob:pw')
         self.run_line('get PATH/own', r'PATH/own: rc = 0\n value_len = 4\nmine\n')
