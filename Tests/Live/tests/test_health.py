@@ -179,9 +179,9 @@ TABLE = [
     *on_each_role("a_nearly_full_log_disk", lambda place: nearly_full(place, LOG), IN_SYNC, {"disk-space"}, {FILLING}),
     *on_each_role("a_nearly_full_data_disk", lambda place: nearly_full(place, DATA), IN_SYNC, {"disk-space"},
                   {FILLING}),
-    *on_each_role("a_full_log_disk", full_log, STALLED, {"no-spare", "stalled-writes"},
+    *on_each_role("a_full_log_disk", full_log, STALLED, {"no-spare", "stalled-writes", "disk-space"},
                   {NO_SPARE, NOT_WRITABLE, FILLING}, short_on=LEADER),
-    Row("full_log_disks_on_all", full_log(LEADER, FOLLOWER, OTHER), (STALLED,) * 3, {"stalled-writes"},
+    Row("full_log_disks_on_all", full_log(LEADER, FOLLOWER, OTHER), (STALLED,) * 3, {"stalled-writes", "disk-space"},
         {NOT_WRITABLE, FILLING}),
     *on_each_role("a_hung_log_disk", hung, STALLED, {"no-spare", "stalled-writes"}, {NO_SPARE, NOT_WRITABLE},
                   short_on=FOLLOWER),
@@ -205,6 +205,11 @@ TABLE = [
         {NO_QUORUM, NO_SPARE}),
 ]
 # fmt: on
+
+
+def problems(findings):
+    """The names of their checks. That these ensembles have no backup is only mentioned."""
+    return {each["check"] for each in findings if (each["urgency"], each["check"]) != ("info", "backup")}
 
 
 class Prometheus:
@@ -243,7 +248,7 @@ class Prometheus:
         wait(lambda: len(self.query(f"timestamp(up) > {began}")) == self.target_count, "a scrape")
         last = self.group()["lastEvaluation"]
         wait(lambda: self.group()["lastEvaluation"] != last, "an evaluation")
-        return [alert for rule in self.group()["rules"] for alert in rule["alerts"]]
+        return [alert for rule in self.group()["rules"] if rule["type"] == "alerting" for alert in rule["alerts"]]
 
     def fired(self):
         found = self.query('max_over_time(ALERTS{alertstate="firing"}[1h])')
@@ -356,8 +361,7 @@ class Health(InstalledCase):
             self.assertEqual(1, run.returncode)
             run = self.workstation.attempt(command)
         self.details = run.stdout + run.stderr
-        found = {each["check"] for each in map(json.loads, run.stdout.splitlines())
-                 if each["urgency"] != "unknown" and (each["urgency"], each["check"]) != ("info", "backup")}
+        found = problems(each for each in map(json.loads, run.stdout.splitlines()) if each["urgency"] != "unknown")
         return (0 if found and found <= EXCUSED else run.returncode), found - EXCUSED
 
     def console(self):
@@ -368,7 +372,7 @@ class Health(InstalledCase):
             return None
         ensemble, checkup = map(json.loads, self.details)
         states = {int(member["id"]): member["state"] for member in ensemble["members"]}
-        found = {each["check"] for each in checkup["findings"]} - EXCUSED
+        found = problems(checkup["findings"]) - EXCUSED
         return [states[member.number] for member in self.members], found
 
     def alerts(self):
