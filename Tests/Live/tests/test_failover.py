@@ -4,7 +4,7 @@ import contextlib
 import time
 import unittest
 
-from harness import QUICK_JVM, rawclient
+from harness import QUICK_JVM, TooLong, rawclient
 from harness.cshell import needs_cli
 from harness.deployment import DeploymentCase, routes, wait
 from harness.failover import FailoverCase
@@ -71,7 +71,10 @@ class WitnessCase(FailoverCase):
 
     def wait_for_witnesses(self, version):
         for each in self.witnesses:
-            wait(lambda each=each: each.beacon >= version, f"that {each.path} sees the beacon")
+            try:
+                wait(lambda each=each: each.beacon >= version, f"that {each.path} sees the beacon")
+            except TooLong as error:
+                self.fail(f"{error}; its exit status is {each.process.poll()}, and it noticed {each.disturbances[-5:]}")
         for each, number in [(each, each.created) for each in self.witnesses]:
             wait(lambda each=each, number=number: each.created > number + 1, f"that {each.path} writes")
 
