@@ -58,7 +58,22 @@ extension DoctorCheck {
             })
     }
 
-    private static let openAdminPort = DoctorCheck.ofValues("open-admin-port") { member, _ in
+    private static let openAdminPort = DoctorCheck("open-admin-port") { facts in
+        let known = facts.members.filter { $0.now.values != nil }
+        if known.isEmpty { return .lacking("mntr") }
+        let found = known.compactMap(exposure)
+        let earlier = known.filter {
+            $0.now.version?.isAviary == true && $0.now.value("admin_port_exposed") == nil
+        }
+        guard found.isEmpty, !earlier.isEmpty else { return .all(found) }
+        return .missing(
+            "upgrade \(earlier.map(\.name).joined(separator: ", ")); up to 0.6.0, whoever reaches the admin port sees open nodes"
+        )
+    }
+
+    private static func exposure(
+        of member: MemberFacts
+    ) -> (Finding.Urgency, problem: String, advice: String)? {
         let isClaimable = member.now.value("admin_port_claimable") == 1
         if member.now.value("admin_port_exposed") == 1 {
             return (

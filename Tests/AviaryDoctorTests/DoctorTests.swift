@@ -66,6 +66,15 @@ struct DoctorTests {
         return findings(facts).map(\.check)
     }
 
+    @Test func `the admin port of a release that does not report its exposure is not examined`() {
+        let checks = DoctorCheck.all.filter { $0.isNamed("open-admin-port") }
+        var facts = Self.healthy
+        facts.members[0].now.server["Zookeeper version"] = "3.9.5-aviary-0.6.0, built on x"
+        #expect(Diagnosis(facts, checks).skipped.map(\.checks) == [["open-admin-port"]])
+        facts.members[0].now.values?["admin_port_exposed"] = "0"
+        #expect(Diagnosis(facts, checks).silentCount == 1)
+    }
+
     @Test func `every check runs on a healthy ensemble and reports nothing`() {
         for check in DoctorCheck.all {
             guard case .found(let findings) = check.outcome(Self.healthy) else {
