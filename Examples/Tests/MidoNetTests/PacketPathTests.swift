@@ -56,6 +56,16 @@ extension Lab {
     }
 }
 
+extension Agent {
+    /// Stands in for keepalives, without which a slow run would reuse the ports of expired connections.
+    fileprivate func keepConnectionsAlive() async throws {
+        while true {
+            try await Task.sleep(for: Connections.lifetime / 2)
+            for connection in connections.all { connections.learn(connection, at: .now) }
+        }
+    }
+}
+
 private let world = "192.0.2.1"
 
 @Suite(.serialized, .timeLimit(.minutes(3)))
@@ -237,6 +247,10 @@ struct LoadTests {
                         }
                     }
                 }
+                let keepalives = agents.map { agent in
+                    Task { try await agent.keepConnectionsAlive() }
+                }
+                defer { for task in keepalives { task.cancel() } }
                 try await connect(50_000, to: world)
                 #expect(inbox.all.count { $0.port == "r-uplink" } == 50_000)
 
