@@ -392,14 +392,16 @@ if let sanitizer {
     }
 }
 
-// Without this, ThreadSanitizer reports a race under each contended `Mutex`.
+// Without this, ThreadSanitizer reports a race under each contended `Mutex`, and for copy-on-write across threads.
 if sanitizer == "thread" {
-    let wrapped = ["9_lockSlowyys6UInt32VF", "11_unlockSlowyyF"].flatMap {
-        ["-Xlinker", "--wrap=$s15Synchronization12_MutexHandleV" + $0]
-    }
+    let mutex = "$s15Synchronization12_MutexHandleV"
+    let wrapped = [
+        mutex + "9_lockSlowyys6UInt32VF", mutex + "11_unlockSlowyyF",
+        "swift_release", "swift_release_n", "swift_isUniquelyReferenced_nonNull_native",
+    ].flatMap { ["-Xlinker", "--wrap=" + $0] }
     package.targets.append(
         .target(
-            name: "CSanitizedMutex", path: "Tests/Support/CSanitizedMutex",
+            name: "CSanitizedRuntime", path: "Tests/Support/CSanitizedRuntime",
             linkerSettings: [.unsafeFlags(wrapped)]))
-    package.targets.first { $0.name == "aviary" }?.dependencies.append("CSanitizedMutex")
+    package.targets.first { $0.name == "aviary" }?.dependencies.append("CSanitizedRuntime")
 }

@@ -1,1 +1,0 @@
-// Nothing to declare: the linker redirects calls to mutex.c.

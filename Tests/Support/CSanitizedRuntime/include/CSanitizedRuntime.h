@@ -1,0 +1,1 @@
+// Nothing to declare: the linker redirects calls to this target.
