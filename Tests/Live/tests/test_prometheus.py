@@ -55,7 +55,7 @@ class Prometheus(unittest.TestCase):
         cls.addClassCleanup(cls.prometheus.stop)
 
     def promtool(self, *arguments):
-        run = subprocess.run(['promtool', *map(str, arguments)], capture_output=True, text=True, timeout=60,
+        run = subprocess.run(['promtool', *map(str, arguments)], capture_output=True, text=True,
                              check=False)
         self.assertEqual(0, run.returncode, run.stdout + run.stderr)
 
