@@ -38,7 +38,7 @@ jobs:
             # draws Keeper's requests.
             run: |
               Scripts/build
-              .build/release/aviary simulate --seed "$((100000000 + GITHUB_RUN_NUMBER * 20000))" --count 20000
+              Scripts/campaign seeds --seed "$((100000000 + GITHUB_RUN_NUMBER * 20000))" --count 20000
           - name: host
             # The upgrade starts from release 0.6.0.
             run: |
