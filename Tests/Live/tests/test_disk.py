@@ -1,5 +1,6 @@
 """Disks that do less than they should: full ones, bad sectors, file systems that refuse a call, and
 files of another user."""
+import json
 import os
 import pathlib
 import re
@@ -13,6 +14,7 @@ import unittest
 
 import harness
 from harness import ensembles, operations, rawclient
+from harness.admin import ADMIN_SETTINGS, Admin
 from harness.marks import needs_apache
 
 ROOM = 12 << 20
@@ -104,12 +106,21 @@ class FullDisk(unittest.TestCase):
 
     def overwrite_a_tree(self, byte_count, *settings):
         """Writes three times the size of the disk, slowly enough for each snapshot to end first."""
-        self.serve(*settings)
-        writer, count = self.server.client(), byte_count // 10_080
+        admin = Admin(harness.free_port())
+        self.serve(*ADMIN_SETTINGS, f'admin.serverPort={admin.port}', *settings)
+        writer, count, known_files = self.server.client(), byte_count // 10_080, set()
+
+        def has_snapshot_ended():
+            """The files do not show a snapshot whose thread has yet to run, or its purge."""
+            return json.loads(admin.ask('/api/storage')[2]).get('isWriting') is False
+
         for number in range(3 * ROOM // 10_000):
             request = operations.create if number < count else operations.set_data
             self.assertEqual(0, writer.call(*request(f'/{number % count}', os.urandom(10_000))).error)
-            harness.wait_until(lambda: not any((self.server.data / 'version-2').glob('tmp.*')), what='a snapshot')
+            # Each snapshot rolls the log.
+            if (files := set(os.listdir(self.server.data / 'version-2'))) != known_files:
+                known_files = files
+                harness.wait_until(has_snapshot_ended, what='a snapshot')
         self.assertNotIn('snapshot failed', self.server.log_text())
         self.assertEqual(10_000, len(value(self.server.restart().client(), '/1')))
 
