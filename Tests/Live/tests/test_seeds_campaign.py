@@ -1,9 +1,9 @@
-"""Scripts/campaign seeds lets only the listed violations pass."""
+"""The campaigns that run the simulators let only the listed violations pass."""
 
 import re
 import unittest
 
-from campaigns import seeds
+from campaigns import recipe_seeds, seeds
 
 SEEDS = range(1, 4)
 SABOTAGE = ("--sabotage=commits-out-of-order",)
@@ -31,3 +31,10 @@ class Verdict(unittest.TestCase):
         (line,), passed = seeds.run_batch(SEEDS, set(), ("--no-such-option",))
         self.assertFalse(passed)
         self.assertIn("ended early with status 2", line)
+
+
+@unittest.skipUnless(recipe_seeds.PROGRAM.exists(), "not built: Scripts/build --product RecipeSimulation")
+class Recipes(unittest.TestCase):
+    def test_a_batch_passes_only_if_its_simulation_does(self):
+        first, *_, last = recipe_seeds.known_recipes()
+        self.assertEqual([True, True, False], [recipe_seeds.run_batch(name, SEEDS) for name in (first, last, "none")])
