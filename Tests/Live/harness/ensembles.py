@@ -320,10 +320,12 @@ class Ensemble:
     def write_nothing(self):
         """The zxid of a transaction that leaves the tree as it is."""
         def written():
-            leader = self.leader()
+            if not (leader := self.leader()):
+                return None
             try:
-                client = leader and leader.client()
-                return client and client.call(rawclient.CLOSE_SESSION).zxid
+                client = leader.client()
+                with client.socket:
+                    return client.call(rawclient.CLOSE_SESSION).zxid
             except (OSError, rawclient.Refused):
                 return None
         return harness.wait_until(written, LONGEST_WAIT_SECONDS, 'that the leader takes a write')
