@@ -106,26 +106,28 @@ class Download(LabCase):
 
 
 class SingleProcessCase(LabCase):
-    def pids(self, pattern):
-        return self.attempt(f"pgrep -f '{pattern}'")[1].split()
+    def running(self, pattern):
+        """The pid and the host of each matching process. They come from one listing, since a process may end."""
+        rows = (line.split(maxsplit=2) for line in self.sh("ps -e -ww -o pid=,ppid=,args=").splitlines())
+        processes = {pid: (parent, command) for pid, parent, command in rows}
 
-    def host_of(self, pid):
-        while not (match := re.search(r"--host (h\d)", line := self.sh(f"ps -ww -o ppid=,args= -p {pid}"))):
-            pid = line.split()[0]
-        return match[1]
+        def host_of(pid):
+            parent, command = processes[pid]
+            return match[1] if (match := re.search(r"--host (h\d)", command)) else host_of(parent)
+
+        return [(pid, host_of(pid)) for pid, (_, command) in processes.items() if re.search(pattern, command)]
 
     def cut_repeatedly(self, pattern, works):
         for _ in range(CUTS):
             self.eventually(f"{works} && ! lab api status | grep gone")
-            (old,) = self.pids(pattern)
-            host = self.host_of(old)
+            ((old, host),) = self.running(pattern)
             self.sh(f"lab cut {host}")
             end = time.monotonic() + 120
-            while (running := self.pids(pattern)) in ([], [old]):
+            while (running := self.running(pattern)) in ([], [(old, host)]):
                 self.assertLess(time.monotonic(), end, "no other host took over")
                 time.sleep(0.1)
             self.assertEqual(1, len(running))
-            self.assertNotEqual(host, self.host_of(running[0]))
+            self.assertNotEqual(host, running[0][1])
             self.sh(f"lab heal {host}")
             self.eventually(f"$AVIARY status 10.9.0.{host[1]}:2181")
         self.eventually(works)
@@ -144,11 +146,12 @@ class Container(SingleProcessCase):
         self.sh("lab api create-container vpn --command web --own-port vpn")
         for refused in ("create-container thief --command web --own-port db", "bind vpn h1", "delete port vpn"):
             self.assertEqual(1, self.attempt(f"lab api {refused}")[0], refused)
-        works = "lab on app curl -m 1 10.0.0.9"
+        # A container answers a second before it counts as running, and until then the scheduler may still move it.
+        works = "lab api status | grep '^container *vpn .*RUNNING' && lab on app curl -m 1 10.0.0.9"
         self.eventually(works)
-        self.sh(f"kill -9 {self.pids(CONTAINER)[0]}")
+        self.sh(f"kill -9 {self.running(CONTAINER)[0][0]}")
         self.cut_repeatedly(CONTAINER, works)
-        (pid,) = self.pids(CONTAINER)
-        self.sh(f"lab stop agent {self.host_of(pid)} KILL")
+        ((pid, host),) = self.running(CONTAINER)
+        self.sh(f"lab stop agent {host} KILL")
         self.eventually(f"test ! -e /proc/{pid}")
         self.assertRegex(self.sh("lab api status"), "unknown +none")
