@@ -128,7 +128,11 @@ package final class ChangeStream: Sendable {
             driver.execute(on: output.channel.eventLoop) { self.send(ByteBuffer(bytes: bytes)) }
         } catch {
             finish()
-            monitor.report("stream ended", of: caller.remote, "ended a stream: \(error.message)")
+            // Even a planned handover ends all streams. The member logs its change of role itself.
+            if error != FeedStream.noQuorum {
+                monitor.report(
+                    "stream ended", of: caller.remote, "ended a stream: \(error.message)")
+            }
             driver.execute(on: output.channel.eventLoop) { Self.end(self.output, with: error) }
         }
     }

@@ -144,7 +144,7 @@ package struct FeedStream: Sendable {
         return lines.take()
     }
 
-    private static let noQuorum = FeedError(
+    package static let noQuorum = FeedError(
         .behind,
         "this server has lost its leader, or its data was restored; try again, or try another member"
     )

@@ -32,6 +32,7 @@ def rolling_restart(site):
 
 
 def planned_handovers(site):
+    site.start_backup()
     for _ in range(5):
         site.tool("ensemble", "transfer", *ADMIN)
         site.serving()
