@@ -121,6 +121,47 @@ struct FeedReaderTests {
         #expect(member.refusal(of: cursor) == (isInLineage ? nil : .expired))
     }
 
+    @Test(arguments: [20, 30, 40])
+    func `a snapshot from a leader does not vouch for a cursor with its zxid`(start: Int) throws {
+        let other = try StoredHistory(StoredHistory.threeEpochs(seed: 2))
+        let member = try StoredHistory(entries, from: start)
+        try member.dropDigest(after: start)
+        #expect(member.refusal(of: other.cursor(after: start)) == .expired)
+    }
+
+    @Test func `a snapshot from a leader does not vouch for a cursor after failed writes`() throws {
+        let zxid = Zxid(epoch: 2).next
+        let failures = [zxid, zxid.next].map {
+            let header = TxnHeader(session: .none, cxid: 0, zxid: $0, time: 0, type: .error)
+            return LogEntry(header: header, txn: .error(-101), digest: nil)
+        }
+        let other = try StoredHistory(StoredHistory.threeEpochs(seed: 2).prefix(20) + failures)
+        let member = try StoredHistory(entries.prefix(20) + failures, from: 20)
+        try member.dropDigest(after: 20)
+        #expect(member.refusal(of: other.cursor(after: 21)) == .expired)
+    }
+
+    @Test(arguments: [true, false])
+    func `a reader that has seen the member's tree continues after a snapshot from a leader`(
+        beganWithTree: Bool
+    ) throws {
+        let member = try StoredHistory(entries, from: 30)
+        try member.dropDigest(after: 30)
+        var reader = FeedReader(
+            after: member.cursor(after: 30), isVerified: beganWithTree, batchBytes: 1 << 20)
+        for count in (beganWithTree ? 31 : 30)...32 {
+            let source = member.source(after: count)
+            let read = try reader.next(source, snapshots: member.files, logs: member.files)
+            #expect(read.map(\.entry) == (count == 30 ? [] : [entries[count - 1]]))
+        }
+    }
+
+    @Test func `the empty tree needs no digest`() throws {
+        let member = try StoredHistory(entries)
+        try member.dropDigest(after: 0)
+        #expect(try member.read(after: member.cursor(after: 0)) == entries)
+    }
+
     @Test func `a cursor of other transactions has diverged`() throws {
         let other = try StoredHistory(StoredHistory.threeEpochs(seed: 2))
         let member = try StoredHistory(entries)

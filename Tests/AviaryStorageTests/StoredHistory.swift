@@ -31,6 +31,16 @@ struct StoredHistory {
         try log.flush()
     }
 
+    /// Rewrites the snapshot after `count` entries as if a leader had sent it.
+    func dropDigest(after count: Int) throws {
+        let snapshot = RandomHistory.tree(after: entries.prefix(count)).snapshot
+        let name = FileNames.snapshot(snapshot.zxid)
+        var files = files
+        try files.remove(name)
+        var writer = SnapshotWriter<SimulatedFiles>(file: name, .none, isReceived: true)
+        try writer.write(snapshot, to: &files)
+    }
+
     /// The member after it has applied `count` entries, or all.
     func source(after count: Int? = nil, enteringEpoch epoch: Int64? = nil) -> FeedSource {
         let tree = RandomHistory.tree(after: entries.prefix(count ?? entries.count))

@@ -21,15 +21,19 @@ package struct FeedReader: Sendable {
     /// Everything up to here has been returned.
     package private(set) var cursor: FeedCursor
     private let batchBytes: Int
-    /// Nil until the first batch has shown that the cursor is of this log.
+    /// Whether the cursor is known to be of this member's history.
+    private var isVerified: Bool
+    /// Nil before the first batch.
     private var position: LogHistory.Position?
     /// How many logs the first batch begins before the cursor's, to get past failed writes.
     private var earlierLogs = 0
     /// A search of the log that takes several steps, and the source at its start.
     private var search: (scan: LogHistory.Scan, source: FeedSource)?
 
-    package init(after cursor: FeedCursor, batchBytes: Int) {
+    /// - Parameter isVerified: true if the cursor was taken from this member's tree in this period of service.
+    package init(after cursor: FeedCursor, isVerified: Bool = false, batchBytes: Int) {
         self.cursor = cursor
+        self.isVerified = isVerified
         self.batchBytes = batchBytes
     }
 
@@ -78,7 +82,7 @@ package struct FeedReader: Sendable {
             guard cursor.zxid == source.applied || cursor.zxid.beginsEpoch,
                 cursor.agrees(with: source.digest)
             else { throw diverged }
-            cursor = FeedCursor(source)
+            (cursor, isVerified) = (FeedCursor(source), true)
             return []
         }
         guard cursor.zxid < source.logged else { throw Self.diskLags }
@@ -136,11 +140,11 @@ package struct FeedReader: Sendable {
         }
         // Without a later entry, the range ends at the start of an epoch.
         let next = transactions.first?.cursor.zxid ?? source.logged
-        if anchor == nil { anchor = try Self.snapshots(in: snapshots, .zero...cursor.zxid).last }
+        if anchor == nil { anchor = try anchoringSnapshot(in: snapshots) }
         guard var last = anchor, try follows(next, last, source, snapshots) else { throw expired }
         guard last.zxid == cursor.zxid || cursor.zxid.beginsEpoch, cursor.agrees(with: last.digest)
         else { throw diverged }
-        // A snapshot from a leader has no digest, so only the lineage can vouch for a later epoch.
+        // Without a digest, only the lineage can vouch for a later epoch.
         if last.zxid < cursor.zxid, last.digest == nil, position == nil,
             case let epochs = source.lineage.epochs.map(\.number),
             epochs.contains(Int64(last.zxid.epoch)), !epochs.contains(Int64(cursor.zxid.epoch))
@@ -159,8 +163,21 @@ package struct FeedReader: Sendable {
         cursor =
             transactions.last?.cursor
             ?? FeedCursor(history: history, zxid: next, unchangedSince: cursor)
-        position = batch.end
+        (position, isVerified) = (batch.end, true)
         return transactions
+    }
+
+    /// The last snapshot at or before the cursor, if it can vouch for the cursor.
+    ///
+    /// After a rollback an ensemble may use a zxid again, so that takes a digest. A snapshot from a leader has none.
+    private func anchoringSnapshot<Files: FileSystem & ~Copyable>(
+        in snapshots: borrowing Files
+    ) throws(FeedError) -> Anchor? {
+        guard let snapshot = try Self.snapshots(in: snapshots, .zero...cursor.zxid).last else {
+            return nil
+        }
+        // Every history begins with the same tree.
+        return isVerified || snapshot.digest != nil || snapshot.zxid == .zero ? snapshot : nil
     }
 
     /// The tree's digest at the anchor; nil if it was not recorded, or an earlier batch has checked it.
@@ -177,9 +194,7 @@ package struct FeedReader: Sendable {
         switch place {
         case .entry: return logged
         case .before(let first) where position == nil:
-            guard let snapshot = try Self.snapshots(in: snapshots, .zero...cursor.zxid).last else {
-                throw expired
-            }
+            guard let snapshot = try anchoringSnapshot(in: snapshots) else { throw expired }
             if snapshot.zxid < first, try !follows(first, snapshot, source, snapshots) {
                 throw expired
             }

@@ -170,7 +170,7 @@ package struct FeedStream: Sendable {
     }
 
     private mutating func follow(from cursor: FeedCursor, at now: Now) {
-        stage = .following(FeedReader(after: cursor, batchBytes: batchBytes))
+        stage = .following(FeedReader(after: cursor, isVerified: true, batchBytes: batchBytes))
         mark(cursor, isCurrent: false, at: now)
     }
 
