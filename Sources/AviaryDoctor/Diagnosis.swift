@@ -9,7 +9,7 @@ package struct Diagnosis: Sendable {
     package let findings: [Finding]
     /// Checks that ran and found nothing.
     package let silentCount: Int
-    /// Checks that did not run, grouped by the remedy that would let them run.
+    /// Checks that did not run in full, grouped by the remedy that would let them run.
     package let skipped: [(remedy: String, checks: [String])]
 
     package init(_ facts: EnsembleFacts, _ checks: [DoctorCheck]) {
@@ -18,11 +18,12 @@ package struct Diagnosis: Sendable {
         var skipped: [String: [String]] = [:]
         var silentCount = 0
         for check in checks {
-            switch check.outcome(facts) {
-            case .found(let found):
-                findings += found
-                if found.isEmpty { silentCount += 1 }
-            case .notMade(let remedy): skipped[remedy, default: []].append(check.name)
+            let outcome = check.outcome(facts)
+            findings += outcome.findings
+            if let remedy = outcome.remedy {
+                skipped[remedy, default: []].append(check.name)
+            } else if outcome.findings.isEmpty {
+                silentCount += 1
             }
         }
         self.findings = findings.enumerated()

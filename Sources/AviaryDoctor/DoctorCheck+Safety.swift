@@ -58,22 +58,8 @@ extension DoctorCheck {
             })
     }
 
-    private static let openAdminPort = DoctorCheck("open-admin-port") { facts in
-        let known = facts.members.filter { $0.now.values != nil }
-        if known.isEmpty { return .lacking("mntr") }
-        let found = known.compactMap(exposure)
-        let earlier = known.filter {
-            $0.now.version?.isAviary == true && $0.now.value("admin_port_exposed") == nil
-        }
-        guard found.isEmpty, !earlier.isEmpty else { return .all(found) }
-        return .missing(
-            "upgrade \(earlier.map(\.name).joined(separator: ", ")); up to 0.6.0, whoever reaches the admin port sees open nodes"
-        )
-    }
-
-    private static func exposure(
-        of member: MemberFacts
-    ) -> (Finding.Urgency, problem: String, advice: String)? {
+    private static let openAdminPort = ofValues("open-admin-port", remedy: upgradeRemedy) {
+        member, _ in
         let isClaimable = member.now.value("admin_port_claimable") == 1
         if member.now.value("admin_port_exposed") == 1 {
             return (
@@ -89,9 +75,19 @@ extension DoctorCheck {
         guard isClaimable else { return nil }
         return (
             .serious,
-            "A client on another host can add itself to the ACL of /, and then read all data on the admin port of \(member.name).",
+            "A client can add itself to the ACL of /, and then read all data on the admin port of \(member.name), even from another host.",
             "Set administrators in zoo.cfg, and reload. With an empty value, only superusers are administrators."
         )
+    }
+
+    /// Names the members whose release does not report whether its admin port is exposed.
+    private static func upgradeRemedy(for members: [MemberFacts]) -> String? {
+        let earlier = members.filter {
+            $0.now.version?.isAviary == true && $0.now.value("admin_port_exposed") == nil
+        }
+        if earlier.isEmpty { return nil }
+        return
+            "upgrade \(earlier.map(\.name).joined(separator: ", ")); up to 0.6.0, whoever reaches the admin port sees open nodes"
     }
 
     private static let unresolvedFlags = DoctorCheck.ofValues("unresolved-flags") { member, _ in

@@ -27,10 +27,10 @@ package struct Finding: Sendable, Hashable {
 
 /// One check of an ensemble: a pure function of the facts.
 package struct DoctorCheck: Sendable {
-    package enum Outcome: Sendable {
-        case found([Finding])
-        /// The check was skipped because facts are missing; the text says how to get them.
-        case notMade(String)
+    package struct Outcome: Sendable {
+        package var findings: [Finding] = []
+        /// How to get the facts that are missing for some or all members; nil if the check ran in full.
+        package var remedy: String?
     }
 
     package let name: String
@@ -38,14 +38,14 @@ package struct DoctorCheck: Sendable {
     private let comparesMembers: Bool
     private let run: @Sendable (EnsembleFacts) -> Result
 
-    /// A check's result: findings, or how to get the missing facts.
+    /// A check's result: findings, and how to get the missing facts.
     enum Result {
-        case all([(Finding.Urgency, problem: String, advice: String)])
-        case missing(String)
+        case all([(Finding.Urgency, problem: String, advice: String)], remedy: String? = nil)
         /// The four letter words that the check needs.
         case words([String])
 
         static let nothing = Result.all([])
+        static func missing(_ remedy: String) -> Result { .all([], remedy: remedy) }
         static func lacking(_ words: String...) -> Result { .words(words) }
     }
 
@@ -60,22 +60,23 @@ package struct DoctorCheck: Sendable {
 
     package func outcome(_ facts: EnsembleFacts) -> Outcome {
         if comparesMembers && facts.isOfOneMember {
-            return .notMade("add the other members to --server")
+            return Outcome(remedy: "add the other members to --server")
         }
-        let remedy: String
+        var outcome = Outcome()
         switch run(facts) {
-        case .all(let all):
-            return .found(
-                all.map {
-                    Finding(urgency: $0.0, check: name, problem: $0.problem, advice: $0.advice)
-                })
-        case .missing(let text): remedy = text
+        case .all(let all, let remedy):
+            outcome.findings = all.map {
+                Finding(urgency: $0.0, check: name, problem: $0.problem, advice: $0.advice)
+            }
+            outcome.remedy = remedy
         case .words(let words):
-            remedy = facts.remedy(forMissing: words.first { !facts.hasAnswer(to: $0) } ?? words[0])
+            let word = words.first { !facts.hasAnswer(to: $0) } ?? words[0]
+            outcome.remedy = facts.remedy(forMissing: word)
         }
         // Without a leader, servers open no session, and most report only that they are not
         // serving.
-        return .notMade(facts.hasQuorum ? remedy : "restore quorum first")
+        if outcome.remedy != nil, !facts.hasQuorum { outcome.remedy = "restore quorum first" }
+        return outcome
     }
 
     /// Aliases of check names. Findings keep the original name, because scripts match on it.
@@ -92,9 +93,12 @@ package struct DoctorCheck: Sendable {
 extension DoctorCheck {
     /// Creates a check that examines each member's `mntr` values separately.
     ///
-    /// - Parameter find: returns nil if nothing is wrong.
+    /// - Parameters:
+    ///   - name: the check's name.
+    ///   - remedy: returns how to get the values that some of these members lack; nil if none does.
+    ///   - find: returns nil if nothing is wrong.
     static func ofValues(
-        _ name: String,
+        _ name: String, remedy: @escaping @Sendable ([MemberFacts]) -> String? = { _ in nil },
         _ find:
             @escaping @Sendable (MemberFacts, EnsembleFacts) -> (
                 Finding.Urgency, problem: String, advice: String
@@ -103,7 +107,7 @@ extension DoctorCheck {
         DoctorCheck(name) { facts in
             let known = facts.members.filter { $0.now.values != nil }
             if known.isEmpty { return .lacking("mntr") }
-            return .all(known.compactMap { find($0, facts) })
+            return .all(known.compactMap { find($0, facts) }, remedy: remedy(known))
         }
     }
 }

@@ -54,10 +54,7 @@ struct DoctorTests {
     }
 
     private static func findings(_ facts: EnsembleFacts) -> [Finding] {
-        DoctorCheck.all.flatMap { check -> [Finding] in
-            guard case .found(let findings) = check.outcome(facts) else { return [] }
-            return findings
-        }
+        DoctorCheck.all.flatMap { $0.outcome(facts).findings }
     }
 
     private static func checks(_ change: (inout EnsembleFacts) -> Void) -> [String] {
@@ -75,13 +72,21 @@ struct DoctorTests {
         #expect(Diagnosis(facts, checks).silentCount == 1)
     }
 
+    @Test func `one member's open admin port does not hide another's that was not examined`() {
+        var facts = Self.healthy
+        facts.members[0].now.server["Zookeeper version"] = "3.9.5-aviary-0.6.0, built on x"
+        facts.members[1].now.values?["admin_port_exposed"] = "1"
+        let diagnosis = Diagnosis(facts, DoctorCheck.all.filter { $0.isNamed("open-admin-port") })
+        #expect(diagnosis.findings.map { $0.problem.contains(facts.members[1].name) } == [true])
+        #expect(diagnosis.skipped.map { $0.remedy.contains(facts.members[0].name) } == [true])
+        #expect(diagnosis.silentCount == 0)
+    }
+
     @Test func `every check runs on a healthy ensemble and reports nothing`() {
         for check in DoctorCheck.all {
-            guard case .found(let findings) = check.outcome(Self.healthy) else {
-                Issue.record("\(check.name) was not made")
-                continue
-            }
-            #expect(findings == [], "\(check.name)")
+            let outcome = check.outcome(Self.healthy)
+            #expect(outcome.remedy == nil, "\(check.name)")
+            #expect(outcome.findings == [], "\(check.name)")
         }
     }
 
@@ -493,10 +498,7 @@ struct DoctorTests {
         func need(_ name: String, _ change: (inout EnsembleFacts) -> Void) -> String? {
             var facts = Self.healthy
             change(&facts)
-            guard let check = DoctorCheck.all.first(where: { $0.name == name }),
-                case .notMade(let need) = check.outcome(facts)
-            else { return nil }
-            return need
+            return DoctorCheck.all.first { $0.name == name }?.outcome(facts).remedy
         }
         func withoutValues(_ facts: inout EnsembleFacts) {
             for index in facts.members.indices { facts.members[index].now.values = nil }

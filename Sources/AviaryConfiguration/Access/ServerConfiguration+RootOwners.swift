@@ -2,7 +2,7 @@ import AviaryCore
 package import AviaryWire
 
 extension ServerConfiguration {
-    /// Whether an ordinary client on another host could make itself an owner of `/`, and then act as an
+    /// Whether an ordinary client could make itself an owner of `/`, and then act from another host as an
     /// administrator on the admin port.
     package func isAdminPortClaimable(rootACL: [ACL]) -> Bool {
         guard privileges.administrators == nil, admin.isOpenToOtherHosts, hasRemoteAdminLogin

@@ -220,7 +220,7 @@ enum MetricHelp {
         "flags_unconfirmed":
             "1 if the server skips unresolved JVM flags on a guess that it has served its data before.",
         "admin_port_claimable":
-            "1 if a client on another host can make itself an administrator of the admin port.",
+            "1 if the admin port is open to other hosts, and a client can make itself an administrator there.",
         "admin_port_exposed":
             "1 if the admin port shows nodes to other hosts, and admin.nodeAccess is not set.",
         "backup_start_timestamp_seconds":
