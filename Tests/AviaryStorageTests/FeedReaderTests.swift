@@ -156,6 +156,29 @@ struct FeedReaderTests {
         }
     }
 
+    @Test(arguments: [SnapshotCompression.gz, .snappy])
+    func `a compressed snapshot alone does not vouch for a cursor with its zxid`(
+        compression: SnapshotCompression
+    ) throws {
+        let other = try StoredHistory(StoredHistory.threeEpochs(seed: 2))
+        let member = try StoredHistory(entries, from: 30, compression: compression)
+        #expect(member.refusal(of: other.cursor(after: 30)) == .expired)
+        #expect(try member.read(after: member.cursor(after: 31)) == Array(entries[31...]))
+    }
+
+    @Test(arguments: SnapshotCompression.allCases)
+    func `a purge keeps the log that checks a cursor at the oldest snapshot`(
+        compression: SnapshotCompression
+    ) throws {
+        let other = try StoredHistory(StoredHistory.threeEpochs(seed: 2))
+        let member = try StoredHistory(entries, every: 15, compression: compression)
+        var store = member.store
+        try store.purge(keeping: 3)
+        #expect(try SnapshotFile.all(in: member.files).first?.zxid == entries[29].header.zxid)
+        #expect(try member.read(after: member.cursor(after: 30)) == Array(entries[30...]))
+        #expect(member.refusal(of: other.cursor(after: 30)) == .diverged)
+    }
+
     @Test func `the empty tree needs no digest`() throws {
         let member = try StoredHistory(entries)
         try member.dropDigest(after: 0)

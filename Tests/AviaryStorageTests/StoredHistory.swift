@@ -16,9 +16,12 @@ struct StoredHistory {
     var store: SnapshotStore<SimulatedFiles> { SnapshotStore(files: files, logFiles: files) }
 
     /// Begins with the snapshot after `start` entries, and adds a snapshot and a log every `every` entries.
-    init(_ entries: [LogEntry], from start: Int = 0, every: Int = .max) throws {
+    init(
+        _ entries: [LogEntry], from start: Int = 0, every: Int = .max,
+        compression: SnapshotCompression = .none
+    ) throws {
         self.entries = entries
-        var store = store
+        var store = SnapshotStore(files: files, logFiles: files, compression: compression)
         var log = TransactionLog(
             files: files, preallocateBytes: 512, sizeLimitBytes: 0, lastZxid: .zero)
         for count in start...entries.count {
