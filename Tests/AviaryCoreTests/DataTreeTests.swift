@@ -88,7 +88,8 @@ struct DataTreeModelTests {
                 isEphemeral: isEphemeral, parentCVersion: nil)
             return (.create, .create(create))
         case 5, 6:
-            let leaves = paths.filter { !$0.isEmpty && model.children(of: $0).isEmpty }
+            let parents = Set(paths.map(Model.parent))
+            let leaves = paths.filter { !$0.isEmpty && !parents.contains($0) }
             guard let leaf = leaves.randomElement(using: &random), !leaf.hasPrefix("/zookeeper")
             else { return (.error, .error(-101)) }
             return (.delete, .delete(Path(Array(leaf.utf8))))
