@@ -76,7 +76,7 @@ package struct Diagnosis: Sendable {
     private var unreached: [Finding] {
         guard let view = facts.view else { return [] }
         return view.configuration.members.map(\.id)
-            .filter { view[$0].server == nil && view[$0].state != .down }
+            .filter { view[$0].server == nil }
             .map { id in
                 let reason = facts.failedGuesses[id] ?? "its client address is unknown"
                 return Self.unknown(

@@ -276,7 +276,7 @@ struct DoctorTests {
         #expect(facts.view?.spareVoters == spare)
         let diagnosis = Diagnosis(facts, DoctorCheck.all)
         #expect(diagnosis.findings.contains { $0.check == "gone" } == (state == .down))
-        #expect(diagnosis.unexamined.count == (state == .down ? 0 : 1))
+        #expect(diagnosis.unexamined.count == 1)
     }
 
     @Test func `a member's state is unknown if another server answers at its address`() {

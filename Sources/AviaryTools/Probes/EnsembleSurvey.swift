@@ -100,7 +100,7 @@ struct EnsembleSurvey: Sendable {
         }
         for (member, attempt) in zip(others, attempts) {
             guard var server = attempt else { continue }
-            if server.endpoint.isGuess, let problem = server.facts.reach.problem {
+            if server.endpoint.isGuess, let problem = Self.problem(ofGuess: server.facts, named) {
                 failedGuesses[member.id] = "\(server.facts.name) \(problem)"
                 switch server.facts.reach {
                 case .silent, .unreachable: unresponsive.append(member.id)
@@ -115,6 +115,18 @@ struct EnsembleSurvey: Sendable {
                 servers.append(server)
             }
         }
+    }
+
+    /// Why a guessed address has not led to a further member; nil if it has.
+    ///
+    /// If members share a machine, a named server may also answer at their addresses. An ensemble has
+    /// one place for each id, so a server with its id and its mode is taken for that server.
+    private static func problem(ofGuess guess: MemberFacts, _ named: [Server]) -> String? {
+        if let problem = guess.reach.problem { return problem }
+        guard let id = guess.now.serverID,
+            named.contains(where: { $0.facts.id == id && $0.facts.now.mode == guess.now.mode })
+        else { return nil }
+        return "answers as server \(id)"
     }
 }
 

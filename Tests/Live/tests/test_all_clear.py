@@ -1,9 +1,11 @@
 """An all-clear means that it was checked, and a warning that something needs doing. The campaign `alerts` has more."""
 
 import shlex
+import subprocess
 
 import harness
 from harness import bulk, ensembles, operations, rawclient
+from harness.deployment import DeploymentCase, ip, wait
 from harness.marks import only_aviary
 from harness.tools import UNPRIVILEGED, ToolCase
 
@@ -100,3 +102,48 @@ class AllClear(ToolCase):
         rawclient.try_ask(server.address, "lgif")
         harness.wait_until(lambda: "lgif is not a four letter word" in server.log_text())
         self.assertNotIn("jute.maxbuffer", server.log_text())
+
+
+class GuessedPorts(DeploymentCase):
+    """The `server.N` lines have no client ports, so the doctor tries the port of the server that it was given."""
+
+    def setUp(self):
+        super().setUp()
+        for host in self.hosts:
+            host.line = host.line.partition(";")[0]
+
+    def doctor(self, code, *hosts):
+        servers = ",".join(host.hosts for host in hosts)
+        command = [harness.BIN / "aviary", "doctor", servers, "--only", "wrong-myid", "--seconds", "0"]
+        run = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual(code, run.returncode, run.stdout + run.stderr)
+        return run.stdout
+
+    def test_a_member_that_is_down_is_not_examined(self):
+        leader, follower, _ = self.deploy("clientPort=2181")
+        self.doctor(0, leader)
+        follower.kill()
+        wait(lambda: leader.monitored("synced_followers") == 1, "that the leader misses the follower")
+        self.assertIn(f"Server {follower.number} was not examined", self.doctor(3, leader))
+
+    def test_a_server_that_also_answers_at_its_neighbours_address_has_no_wrong_myid(self):
+        first, _, neighbour = self.hosts
+        ip(f"address add {neighbour.ip}/32 dev eth0", prefix=first.enter_network)
+        ip(f"route replace {neighbour.ip} dev host{first.number}")
+        neighbour.template = first.template
+        neighbour.address, neighbour.hosts = (neighbour.ip, 2183), f"{neighbour.ip}:2183"
+        for host in self.hosts:
+            host.configure(self.hosts, f"clientPort={host.address[1]}")
+        self.start(*self.hosts)
+        self.assertIn(f"Server 3 was not examined: {neighbour.ip}:2181 answers as server 1", self.doctor(3, first))
+        self.doctor(0, first, neighbour)
+
+    def test_a_copy_of_the_named_servers_myid_is_found(self):
+        for host in self.hosts:
+            host.configure(self.hosts, "clientPort=2181", "quorumListenOnAllIPs=true")
+        *others, last = self.hosts
+        leader, _ = self.start(*others)
+        (last.data / "myid").write_text(str(leader.number))
+        last.spawn()
+        wait(lambda: rawclient.try_ask(last.address, "ruok"), "that the member listens")
+        self.assertIn(f"{last.hosts} is server.3 in the list, and says it is {leader.number}", self.doctor(1, leader))
