@@ -256,8 +256,9 @@ package struct FeedReader: Sendable {
     private var expired: FeedError {
         FeedError(
             .expired,
-            "this member's log no longer has the transactions after \(cursor.zxid); start again without a "
-                + "cursor, and keep more history with autopurge.retainTime")
+            "this member's log no longer has the transactions after \(cursor.zxid), or cannot check that cursor; "
+                + "if no other member serves it, start again without a cursor, and keep more history with "
+                + "autopurge.retainTime")
     }
 
     private var diverged: FeedError {
