@@ -15,7 +15,8 @@ extension ConfigurationKey {
             default: "`dataDir`", example: "/var/lib/aviary-log")
         ConfigurationKey(
             "snapCount", .raisedNumber(\.core.snapCount, atLeast: 2, of: "transactions"),
-            "About how many transactions lie between two snapshots.")
+            "About how many transactions lie between two snapshots, but at least as many as the tree has nodes."
+        )
         ConfigurationKey(
             "snapSizeLimitInKb", .limit(\.core.snapSizeLimitBytes, unit: 1024, of: "KiB"),
             "About how large the log grows between two snapshots; 0: no limit.")
