@@ -404,4 +404,9 @@ if sanitizer == "thread" {
             name: "CSanitizedRuntime", path: "Tests/Support/CSanitizedRuntime",
             linkerSettings: [.unsafeFlags(wrapped)]))
     package.targets.first { $0.name == "aviary" }?.dependencies.append("CSanitizedRuntime")
+    package.targets.append(
+        .executableTarget(
+            name: "RaceProbe", dependencies: ["CSanitizedRuntime"], path: "Tests/RaceProbe",
+            swiftSettings: relaxed + [.unsafeFlags(["-sanitize=thread"])],
+            linkerSettings: [.unsafeFlags(["-sanitize=thread"])]))
 }
