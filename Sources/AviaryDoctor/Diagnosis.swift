@@ -75,10 +75,15 @@ package struct Diagnosis: Sendable {
 
     private var unreached: [Finding] {
         guard let view = facts.view else { return [] }
+        // Other members that are down are among the servers that do not serve.
+        let missing = facts.missingMembers
         return view.configuration.members.map(\.id)
-            .filter { view[$0].server == nil }
+            .filter { view[$0].server == nil && (view[$0].state != .down || missing.contains($0)) }
             .map { id in
-                let reason = facts.failedGuesses[id] ?? "its client address is unknown"
+                let other = facts.members.first { $0.listedAs == id }
+                let reason =
+                    other.map { "\($0.name) answers with another id" } ?? facts.failedGuesses[id]
+                    ?? "its client address is unknown"
                 return Self.unknown(
                     "Server \(id) was not examined: \(reason).",
                     "Check that it runs, and add its client address to --server."
@@ -96,7 +101,8 @@ package struct Diagnosis: Sendable {
                 "\(member.name) did not answer \(words.joined(separator: ", ")).",
                 words.contains(where: member.now.failedWords.contains)
                     ? "It timed out, or was in an election; try again."
-                    : "Give it the same 4lw.commands.whitelist as the other members.")
+                    : "Add these words to its 4lw.commands.whitelist. An Aviary server also answers them for an administrator."
+            )
         }
     }
 

@@ -33,12 +33,7 @@ extension DoctorCheck {
                 }
             found.append((.serious, "\(member.name) \(problem).", advice))
         }
-        guard let view = facts.view else { return .all(found) }
-        let missed = view.members(.down).filter { view[$0].server == nil }
-        // A missing member may be one of the unidentified servers from --server, which already have
-        // findings. Report missing members only if they outnumber those servers.
-        let unidentified = facts.members.count { $0.id == nil && $0.now.mode == nil }
-        for id in missed where missed.count > unidentified {
+        for id in facts.missingMembers {
             let reason = facts.failedGuesses[id].map { ", and \($0)" } ?? ""
             found.append(
                 (

@@ -59,6 +59,14 @@ package struct EnsembleFacts: Sendable {
             }
     }
 
+    /// The members that the leader misses, and that were not found at any address. They may be the
+    /// unidentified servers from `--server`, so they count only if they outnumber those.
+    var missingMembers: [ServerID] {
+        guard let view else { return [] }
+        let missed = view.members(.down).filter { view[$0].server == nil }
+        return missed.count > members.count { $0.id == nil && $0.now.mode == nil } ? missed : []
+    }
+
     /// Whether only one member of a larger ensemble was probed.
     var isOfOneMember: Bool { members.count == 1 && configuration?.members.count ?? 1 > 1 }
     var serving: [MemberFacts] { members.filter { $0.now.mode != nil } }

@@ -284,6 +284,20 @@ struct DoctorTests {
         facts.members[2].now = facts.members[0].now
         facts.members[1].now.values = nil
         #expect(facts.view?[ServerID(3)].state == .unknown)
+        #expect(
+            Diagnosis(facts, DoctorCheck.all).unexamined.first?.problem
+                == "Server 3 was not examined: zk3:2181 answers with another id.")
+    }
+
+    @Test func `a member that is down at an unlisted address is reported once`() {
+        var facts = Self.healthy
+        facts.members[2] = MemberFacts(
+            "zk3:2183", reach: .refused("refuses connections"), before: .init(), now: .init())
+        facts.members[1].now.values?["synced_followers"] = "1"
+        #expect(
+            Diagnosis(facts, DoctorCheck.all).unexamined.map(\.problem) == [
+                "zk3:2183 was not examined: it refuses connections."
+            ])
     }
 
     @Test func `a member with a shorter whitelist is only partly examined`() {
