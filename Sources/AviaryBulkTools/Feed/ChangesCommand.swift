@@ -27,7 +27,8 @@ struct ChangesCommand: AsyncParsableCommand {
             Exit status: 0 with --once, all changes were printed; 1 the cursor has expired or \
             diverged, so start again without it; 2 wrong usage, a malformed cursor, no permission, \
             no first stream within the session timeout, or a file could not be read or written. \
-            After a first stream, it waits out any outage.
+            After a first stream, it waits out any outage, unless a member refuses the cursor and \
+            no other serves it. The error then names the members that did not confirm it.
             """)
 
     @Argument(

@@ -28,6 +28,13 @@ struct FeedFollower {
         case refused(FeedError, hasServed: Bool)
     }
 
+    private struct Failure {
+        let host: Host
+        let problem: String
+        /// Nil if the member did not refuse the stream, but could not be reached or broke it off.
+        let error: FeedError?
+    }
+
     /// If no member serves, the first of these that any has answered is final. Others are retried.
     private static let finalErrors: [FeedError.Kind] = [
         .diverged, .expired, .malformed, .forbidden,
@@ -64,8 +71,8 @@ struct FeedFollower {
     func follow(_ consumer: some FeedConsumer, patience: Duration? = nil) async throws {
         var deadline = patience.map { ContinuousClock.now + $0 }
         var reported: Set<String> = []
-        // The errors of the attempts since the last stream that served.
-        var round: [FeedError?] = []
+        // The attempts since the last stream that served.
+        var round: [Failure] = []
         var turn = 0
         while !Task.isCancelled {
             let host = hosts[turn % hosts.count]
@@ -81,14 +88,8 @@ struct FeedFollower {
                 (problem, error, hasServed) = (refusal.message, refusal, served)
             }
             if hasServed { (round, reported, deadline) = ([], [], nil) }
-            round.append(error)
-            if round.count == hosts.count {
-                for kind in Self.finalErrors {
-                    if let final = round.compactMap(\.self).first(where: { $0.kind == kind }) {
-                        throw final
-                    }
-                }
-            }
+            round.append(Failure(host: host, problem: problem, error: error))
+            if round.count == hosts.count, let final = Self.finalError(of: round) { throw final }
             if reported.insert("\(host): \(error?.kind.rawValue ?? problem)").inserted {
                 consumer.report("retrying", "\(host): \(problem)")
             }
@@ -97,6 +98,19 @@ struct FeedFollower {
             round = []
             try? await Task.sleep(for: Self.retryInterval)
         }
+    }
+
+    /// The final error of a round, if any. It names the members that did not give it, and so may yet serve.
+    private static func finalError(of round: [Failure]) -> FeedError? {
+        for kind in finalErrors {
+            guard let error = round.first(where: { $0.error?.kind == kind })?.error else {
+                continue
+            }
+            let doubts = round.filter { $0.error?.kind != kind }
+                .map { "; not confirmed by \($0.host) (\($0.problem))" }
+            return FeedError(kind, error.message + doubts.joined())
+        }
+        return nil
     }
 
     private func stream(from host: Host, to consumer: some FeedConsumer) async throws -> Outcome {

@@ -7,7 +7,7 @@ import signal
 import socket
 import struct
 
-from harness import bulk, ensembles, feed, operations, rawclient, wait_until
+from harness import bulk, ensembles, feed, free_port, operations, rawclient, wait_until
 from harness.feed import QUICK_PURGES, SUPER, FeedCase, Mirror
 from harness.initialized import InitCase
 from harness.marks import needs_apache, needs_kazoo, only_aviary
@@ -124,6 +124,16 @@ class Refusals(FeedCase):
                 overwrite(server, "/app", 50)
                 seen.update(folder.glob("snapshot.*"))
             self.assertEqual(refusal, self.refusal(path="/app", after=cursor))
+
+    def test_a_final_error_names_the_servers_that_did_not_confirm_it(self):
+        server = self.standalone(QUICK_PURGES)
+        server.client().create("/app")
+        cursor = self.changes(server, "/app")[-1]["cursor"]
+        purge_past(server, "/app")
+        down = f"127.0.0.1:{free_port()}"
+        words = ("changes", "/app", "--once", "--after", cursor, *SUPER, "--server")
+        self.assertIn(f"not confirmed by {down}", json.loads(self.ends(1, *words, f"{server.hosts},{down}"))["message"])
+        self.assertNotIn("not confirmed", self.ends(1, *words, server.hosts))
 
     def test_a_grant_covers_its_subtree_until_a_reload_removes_it(self):
         audit = self.folder / "audit.log"
