@@ -98,33 +98,58 @@ struct EnsembleSurvey: Sendable {
             }
             return last
         }
-        for (member, attempt) in zip(others, attempts) {
-            guard var server = attempt else { continue }
-            if server.endpoint.isGuess, let problem = Self.problem(ofGuess: server.facts, named) {
-                failedGuesses[member.id] = "\(server.facts.name) \(problem)"
+        let found = zip(others, attempts).compactMap { member, server in
+            server.map { (id: member.id, server: $0) }
+        }
+        // The leader's count can only account for a member once the other followers are known.
+        let isStandalone = { (server: Server) in server.facts.now.mode == .standalone }
+        let standaloneLast =
+            found.filter { !isStandalone($0.server) } + found.filter { isStandalone($0.server) }
+        for (id, server) in standaloneLast {
+            if server.endpoint.isGuess,
+                let problem = problem(ofGuess: server, for: id, locator, named)
+            {
+                failedGuesses[id] = "\(server.facts.name) \(problem)"
                 switch server.facts.reach {
-                case .silent, .unreachable: unresponsive.append(member.id)
+                case .silent, .unreachable: unresponsive.append(id)
                 case .answers, .refused, .unreadable, .closed: break
                 }
-                continue
-            }
-            server.facts.listedAs = member.id
-            if let index = servers.firstIndex(where: { $0.endpoint == server.endpoint }) {
-                if servers[index].facts.id == nil { servers[index] = server }
             } else {
-                servers.append(server)
+                add(server, listedAs: id)
             }
         }
     }
 
-    /// Why a guessed address has not led to a further member; nil if it has.
-    ///
-    /// If members share a machine, a named server may also answer at their addresses. An ensemble has
-    /// one place for each id, so a server with its id and its mode is taken for that server.
-    private static func problem(ofGuess guess: MemberFacts, _ named: [Server]) -> String? {
-        if let problem = guess.reach.problem { return problem }
-        guard let id = guess.now.serverID,
-            named.contains(where: { $0.facts.id == id && $0.facts.now.mode == guess.now.mode })
+    private mutating func add(_ server: Server, listedAs id: ServerID) {
+        var server = server
+        server.facts.listedAs = id
+        if let index = servers.firstIndex(where: { $0.endpoint == server.endpoint }) {
+            if servers[index].facts.id == nil { servers[index] = server }
+        } else {
+            servers.append(server)
+        }
+    }
+
+    /// Why a guessed address has not led to the member; nil if it has, or if nothing disproves it.
+    private func problem(
+        ofGuess guess: Server, for member: ServerID, _ locator: MemberLocator, _ named: [Server]
+    ) -> String? {
+        if let problem = guess.facts.reach.problem { return problem }
+        let sample = guess.facts.now
+        if sample.mode == .standalone {
+            // Unless the leader has the member in sync, this may be the member without its `server.N` lines.
+            let isElsewhere = view(of: locator.configuration)[member].state == .inSync
+            return isElsewhere ? "is an unrelated standalone server" : nil
+        }
+        if let list = sample.memberList {
+            let theirs = MemberLocator(
+                configuration: list, source: guess.endpoint.host, isEncrypted: locator.isEncrypted)
+            if !locator.sharesMember(with: theirs) { return "belongs to another ensemble" }
+        }
+        // If members share a machine, a named server may also answer at their addresses. An ensemble has
+        // one place for each id, so a server with its id and its mode is taken for that server.
+        guard let id = sample.serverID,
+            named.contains(where: { $0.facts.id == id && $0.facts.now.mode == sample.mode })
         else { return nil }
         return "answers as server \(id)"
     }

@@ -112,12 +112,39 @@ class GuessedPorts(DeploymentCase):
         for host in self.hosts:
             host.line = host.line.partition(";")[0]
 
-    def doctor(self, code, *hosts):
-        servers = ",".join(host.hosts for host in hosts)
-        command = [harness.BIN / "aviary", "doctor", servers, "--only", "wrong-myid", "--seconds", "0"]
-        run = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    def ends(self, code, *words):
+        run = subprocess.run([harness.BIN / "aviary", *words], capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual(code, run.returncode, run.stdout + run.stderr)
         return run.stdout
+
+    def doctor(self, code, *hosts):
+        servers = ",".join(host.hosts for host in hosts)
+        return self.ends(code, "doctor", servers, "--only", "wrong-myid,two-trees", "--seconds", "0")
+
+    def deploy_with_first_on_another_port(self):
+        """The first member is a follower, and leaves the port of the others free on its host."""
+        first, *others = self.hosts
+        first.address, first.hosts = (first.ip, 2182), f"{first.ip}:2182"
+        for host in self.hosts:
+            host.configure(self.hosts, f"clientPort={host.address[1]}")
+        leader, _ = self.start(*others)
+        self.start(first)
+        wait(lambda: leader.monitored("synced_followers") == 2, "that the leader has both followers")
+        return leader
+
+    def unrelated_server(self, host, port, members=()):
+        """Starts a further server at the host's address, with the same id. Without members, it is standalone."""
+        folder = self.folder / f"unrelated-{host.number}"
+        folder.mkdir()
+        server = harness.Server(template=host.template, directory=folder, port=port)
+        self.addCleanup(server.stop)
+        server.address = (host.ip, port)
+        lines = [f"server.{member.number}={member.ip}:2988:3988" for member in members]
+        settings = [f"clientPortAddress={host.ip}", "initLimit=10", "syncLimit=5"]
+        server.write_configuration([*settings, *lines])
+        (server.data / "myid").write_text(str(host.number))
+        server.spawn()
+        return server
 
     def test_a_member_that_is_down_is_not_examined(self):
         leader, follower, _ = self.deploy("clientPort=2181")
@@ -147,3 +174,33 @@ class GuessedPorts(DeploymentCase):
         last.spawn()
         wait(lambda: rawclient.try_ask(last.address, "ruok"), "that the member listens")
         self.assertIn(f"{last.hosts} is server.3 in the list, and says it is {leader.number}", self.doctor(1, leader))
+
+    def test_a_follower_of_another_ensemble_does_not_stand_in_for_a_member(self):
+        leader = self.deploy_with_first_on_another_port()
+        first = self.hosts[0]
+        neighbour = self.unrelated_server(first, 2181, self.hosts)
+        self.unrelated_server(leader, 2191, self.hosts)
+        wait(lambda: "Mode: follower" in (rawclient.try_ask(neighbour.address, "srvr") or ""), "the other ensemble")
+        self.assertIn(f"Server 1 was not examined: {first.ip}:2181 belongs to another ensemble", self.doctor(3, leader))
+        self.doctor(0, leader, first)
+        first.kill()
+        wait(lambda: leader.monitored("synced_followers") == 1, "that the leader misses the follower")
+        self.assertIn("no more may fail", self.ends(0, "ensemble", "status", leader.hosts))
+
+    def test_a_standalone_server_is_blamed_only_if_the_member_on_its_host_is_missing(self):
+        leader = self.deploy_with_first_on_another_port()
+        first = self.hosts[0]
+        self.unrelated_server(first, 2181).wait_until_up()
+        self.assertIn(f"Server 1 was not examined: {first.ip}:2181 is an unrelated standalone", self.doctor(3, leader))
+        first.kill()
+        wait(lambda: leader.monitored("synced_followers") == 1, "that the leader misses the follower")
+        self.assertIn("each serve alone", self.doctor(1, leader))
+
+    def test_a_member_whose_list_has_only_itself_is_still_examined(self):
+        *others, last = self.hosts
+        for host in others:
+            host.configure(self.hosts, "clientPort=2181")
+        last.configure([last], "clientPort=2181", "standaloneEnabled=false")
+        leader, _ = self.start(*others)
+        self.start(last)
+        self.assertIn("each serve alone", self.doctor(1, leader))
