@@ -48,6 +48,8 @@ package struct EnsembleView: Sendable {
     private var statuses: [ServerID: Status]
     /// The names of all servers that report being the leader, including non-members.
     private var leaders: [String] = []
+    /// Whether more members say that they follow the leader than it has in sync.
+    package private(set) var hasUncountedFollowers = false
 
     package init(_ configuration: EnsembleConfiguration, statuses: [ServerID: Status]) {
         self.configuration = configuration
@@ -77,6 +79,11 @@ package struct EnsembleView: Sendable {
             var status = Status(facts)
             if facts.isUnderAnotherLeader(than: leader, leaderID) { status.state = .otherLeader }
             statuses[member.id] = status
+        }
+        // Non-voting followers count, since the list may have a member that is about to be added.
+        if let count = leader?.now.value("synced_followers") {
+            hasUncountedFollowers =
+                Double(followers(among: configuration.members.map(\.id))) > count
         }
         if let count = leader?.now.syncedVotingFollowers {
             inferVoters(syncedFollowers: count, unresponsive: unresponsive)
@@ -148,12 +155,15 @@ package struct EnsembleView: Sendable {
         )
     }
 
+    private func followers(among ids: [ServerID]) -> Int {
+        ids.count { self[$0].mode == .follower && self[$0].state != .otherLeader }
+    }
+
     /// Infers the state of unprobed voters from the leader's count of synced followers. This is
     /// possible only if the count includes either none or all of those voters.
     private mutating func inferVoters(syncedFollowers: Int, unresponsive: [ServerID]) {
         let voters = configuration.voters
-        let seen = voters.count { self[$0].mode == .follower && self[$0].state != .otherLeader }
-        let unseen = syncedFollowers - seen
+        let unseen = syncedFollowers - followers(among: voters)
         let candidates = voters.count { self[$0].mode == nil }
         for id in voters where statuses[id] == nil {
             if unseen <= 0 {

@@ -43,6 +43,7 @@ struct EnsembleSurvey: Sendable {
             configuration: configuration, source: source, isEncrypted: probe.isEncrypted)
         matchNamedServers(locator)
         await findOthers(locator, probe)
+        dropUncountedFollowers()
     }
 
     var view: EnsembleView? {
@@ -69,7 +70,12 @@ struct EnsembleSurvey: Sendable {
     private mutating func matchNamedServers(_ locator: MemberLocator) {
         for index in servers.indices {
             let host = servers[index].endpoint.host
-            let listed = locator.configuration.members.first { member in
+            // A follower may serve its leader's list, so a wildcard there does not contradict a server's own id.
+            let reported = servers[index].facts.now.serverID
+            let candidates = locator.configuration.members.filter {
+                reported ?? $0.id == $0.id || !HostText.isWildcard(canonical: $0.addresses[0].host)
+            }
+            let listed = candidates.first { member in
                 [false, true].contains {
                     locator.listedAddress(of: member, isEncrypted: $0)?.isSame(as: host) == true
                 }
@@ -81,7 +87,7 @@ struct EnsembleSurvey: Sendable {
                 // reports instead of matching by host.
                 let isIdentified = servers[index].facts.id != nil
                 if isIdentified, HostAddresses.isLoopback(host.name) { continue }
-                servers[index].facts.listedAs = locator.onlyMember(on: host)
+                servers[index].facts.listedAs = locator.onlyMember(on: host, among: candidates)
             }
         }
     }
@@ -130,6 +136,20 @@ struct EnsembleSurvey: Sendable {
         }
     }
 
+    /// If more servers follow than the leader counts, any that was found by a guess may follow another leader.
+    private mutating func dropUncountedFollowers() {
+        guard view?.hasUncountedFollowers == true else { return }
+        let isDoubtful = { (server: Server) in
+            server.endpoint.isGuess && server.facts.now.mode == .follower
+        }
+        for server in servers.filter(isDoubtful) {
+            guard let id = server.facts.listedAs else { continue }
+            failedGuesses[id] =
+                "\(server.facts.name) may belong to another ensemble, since the leader counts fewer followers"
+        }
+        servers.removeAll(where: isDoubtful)
+    }
+
     /// Why a guessed address has not led to the member; nil if it has, or if nothing disproves it.
     private func problem(
         ofGuess guess: Server, for member: ServerID, _ locator: MemberLocator, _ named: [Server]
@@ -141,7 +161,11 @@ struct EnsembleSurvey: Sendable {
             let isElsewhere = view(of: locator.configuration)[member].state == .inSync
             return isElsewhere ? "is an unrelated standalone server" : nil
         }
-        if let list = sample.memberList {
+        // Host names may differ between the lists, but two ensembles cannot share a host's quorum port.
+        let quorumPort = { (list: EnsembleConfiguration) in
+            list.member(member)?.addresses[0].quorumPort
+        }
+        if let list = sample.memberList, quorumPort(list) != quorumPort(locator.configuration) {
             let theirs = MemberLocator(
                 configuration: list, source: guess.endpoint.host, isEncrypted: locator.isEncrypted)
             if !locator.sharesMember(with: theirs) { return "belongs to another ensemble" }

@@ -46,10 +46,10 @@ struct MemberLocator: Sendable {
         return Host(name: client.host, port: client.port)
     }
 
-    /// The member on this host, if there is exactly one.
-    func onlyMember(on host: Host) -> ServerID? {
+    /// The candidate on this host, if there is exactly one.
+    func onlyMember(on host: Host, among candidates: [EnsembleConfiguration.Member]) -> ServerID? {
         let name = HostText.canonical(host.name)
-        let members = configuration.members.filter { member in
+        let members = candidates.filter { member in
             hostName(of: member) == host.name || member.addresses.contains { $0.host == name }
         }
         return members.count == 1 ? members[0].id : nil

@@ -132,7 +132,7 @@ class GuessedPorts(DeploymentCase):
         wait(lambda: leader.monitored("synced_followers") == 2, "that the leader has both followers")
         return leader
 
-    def unrelated_server(self, host, port, members=()):
+    def unrelated_server(self, host, port, members=(), whitelist="*"):
         """Starts a further server at the host's address, with the same id. Without members, it is standalone."""
         folder = self.folder / f"unrelated-{host.number}"
         folder.mkdir()
@@ -140,11 +140,17 @@ class GuessedPorts(DeploymentCase):
         self.addCleanup(server.stop)
         server.address = (host.ip, port)
         lines = [f"server.{member.number}={member.ip}:2988:3988" for member in members]
-        settings = [f"clientPortAddress={host.ip}", "initLimit=10", "syncLimit=5"]
-        server.write_configuration([*settings, *lines])
+        settings = [f"clientPortAddress={host.ip}", f"4lw.commands.whitelist={whitelist}"]
+        server.write_configuration([*settings, "initLimit=10", "syncLimit=5", *lines])
         (server.data / "myid").write_text(str(host.number))
         server.spawn()
         return server
+
+    def unrelated_ensemble(self, leader, whitelist="*"):
+        """Its leader has the same id as ours, and its follower has the port 2181 on the first host."""
+        follower = self.unrelated_server(self.hosts[0], 2181, self.hosts, whitelist)
+        self.unrelated_server(leader, 2191, self.hosts, whitelist)
+        wait(lambda: "Mode: follower" in (rawclient.try_ask(follower.address, "srvr") or ""), "the other ensemble")
 
     def test_a_member_that_is_down_is_not_examined(self):
         leader, follower, _ = self.deploy("clientPort=2181")
@@ -178,14 +184,20 @@ class GuessedPorts(DeploymentCase):
     def test_a_follower_of_another_ensemble_does_not_stand_in_for_a_member(self):
         leader = self.deploy_with_first_on_another_port()
         first = self.hosts[0]
-        neighbour = self.unrelated_server(first, 2181, self.hosts)
-        self.unrelated_server(leader, 2191, self.hosts)
-        wait(lambda: "Mode: follower" in (rawclient.try_ask(neighbour.address, "srvr") or ""), "the other ensemble")
+        self.unrelated_ensemble(leader)
         self.assertIn(f"Server 1 was not examined: {first.ip}:2181 belongs to another ensemble", self.doctor(3, leader))
         self.doctor(0, leader, first)
         first.kill()
         wait(lambda: leader.monitored("synced_followers") == 1, "that the leader misses the follower")
         self.assertIn("no more may fail", self.ends(0, "ensemble", "status", leader.hosts))
+
+    def test_followers_that_the_leader_does_not_count_give_no_spare_voter(self):
+        leader = self.deploy_with_first_on_another_port()
+        self.unrelated_ensemble(leader, whitelist="srvr,mntr")
+        self.hosts[0].kill()
+        wait(lambda: leader.monitored("synced_followers") == 1, "that the leader misses the follower")
+        self.assertIn("the state of server 1, 2 is unknown", self.ends(0, "ensemble", "status", leader.hosts))
+        self.assertIn("no more may fail", self.ends(0, "ensemble", "status", leader.hosts, self.hosts[1].hosts))
 
     def test_a_standalone_server_is_blamed_only_if_the_member_on_its_host_is_missing(self):
         leader = self.deploy_with_first_on_another_port()
@@ -196,11 +208,22 @@ class GuessedPorts(DeploymentCase):
         wait(lambda: leader.monitored("synced_followers") == 1, "that the leader misses the follower")
         self.assertIn("each serve alone", self.doctor(1, leader))
 
-    def test_a_member_whose_list_has_only_itself_is_still_examined(self):
+    def test_a_member_that_has_another_address_in_its_own_list_is_still_examined(self):
         *others, last = self.hosts
+        ip("address add 198.51.100.99/32 dev eth0", prefix=last.enter_network)
         for host in others:
             host.configure(self.hosts, "clientPort=2181")
-        last.configure([last], "clientPort=2181", "standaloneEnabled=false")
+        last.configure([], "server.3=198.51.100.99:2888:3888", "clientPort=2181", "standaloneEnabled=false")
         leader, _ = self.start(*others)
         self.start(last)
         self.assertIn("each serve alone", self.doctor(1, leader))
+
+    def test_a_follower_is_not_taken_for_a_leader_that_lists_itself_as_a_wildcard(self):
+        for host in self.hosts:
+            others = [other for other in self.hosts if other is not host]
+            host.configure(others, f"server.{host.number}=0.0.0.0:2888:3888;2181", "reconfigEnabled=true")
+        *first_two, last = self.hosts
+        leader, _ = self.start(*first_two)
+        self.start(last)
+        self.assertIn(f"Server {leader.number} was not examined", self.doctor(3, last))
+        self.doctor(0, *self.hosts)
