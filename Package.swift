@@ -392,12 +392,14 @@ if let sanitizer {
     }
 }
 
-// Without this, ThreadSanitizer reports a race under each contended `Mutex`, and for copy-on-write across threads.
+// Without this, ThreadSanitizer reports a race under each contended `Mutex`, for copy-on-write across threads,
+// and after a continuation that is resumed before its task suspends.
 if sanitizer == "thread" {
     let mutex = "$s15Synchronization12_MutexHandleV"
     let wrapped = [
         mutex + "9_lockSlowyys6UInt32VF", mutex + "11_unlockSlowyyF",
         "swift_release", "swift_release_n", "swift_isUniquelyReferenced_nonNull_native",
+        "swift_continuation_await",
     ].flatMap { ["-Xlinker", "--wrap=" + $0] }
     package.targets.append(
         .target(

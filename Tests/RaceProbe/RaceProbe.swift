@@ -21,6 +21,8 @@ final class RaceProbe: @unchecked Sendable {
         case "separate-mutexes": probe.lockSeparateMutexes()
         case "copy-on-write": probe.copyOnWrite()
         case "contended-mutex": probe.contendForMutex()
+        case "write-before-resume": probe.resumeEarly(writesFirst: true)
+        case "write-after-resume": probe.resumeEarly(writesFirst: false)
         default: preconditionFailure("the argument names a pattern")
         }
     }
@@ -60,6 +62,24 @@ final class RaceProbe: @unchecked Sendable {
         start(work)
         work()
         wait()
+    }
+
+    /// Another thread resumes a continuation before its task has suspended.
+    private func resumeEarly(writesFirst: Bool) {
+        let hasEnded = DispatchSemaphore(value: 0)
+        Task.detached {
+            await withUnsafeContinuation { continuation in
+                self.start {
+                    if writesFirst { self.increment() }
+                    continuation.resume()
+                    if !writesFirst { self.increment() }
+                }
+                self.wait()
+            }
+            self.increment()
+            hasEnded.signal()
+        }
+        hasEnded.wait()
     }
 
     @inline(never)
