@@ -43,6 +43,9 @@ class ReleasedEnsemble(unittest.TestCase):
     def test_every_member_of_1_0_0_rc_1_joins_and_serves_the_stored_tree(self):
         self.assert_serves_the_stored_tree(RELEASES / "1-0-0-rc-1")
 
+    def test_every_member_of_1_0_0_joins_and_serves_the_stored_tree(self):
+        self.assert_serves_the_stored_tree(RELEASES / "1-0-0")
+
     def assert_serves_the_stored_tree(self, release):
         ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
         self.addCleanup(ensemble.stop)
@@ -331,6 +334,10 @@ class RecordingsOf060(RecordingsOf050):
 
 class RecordingsOf100Rc1(RecordingsOf060):
     release = RELEASES / "1-0-0-rc-1"
+
+
+class RecordingsOf100(RecordingsOf100Rc1):
+    release = RELEASES / "1-0-0"
 
 
 @only_aviary
