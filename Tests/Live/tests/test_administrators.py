@@ -213,6 +213,11 @@ class Sites(SiteCase):
         status = caller.status(route, self.http.port, cookie if row.who != "anyone" or "unlock" in route else "")
         self.assertEqual(is_allowed, status not in (401, 403), status)
         self.assertEqual(is_allowed and not is_on, status == 503, status)
+        if route == "GET /api/compare":
+            # The comparison runs in the background, and would turn the next route's away. It has no moments to
+            # compare, so it ends with an error.
+            harness.wait_until(lambda: caller.status(route, self.http.port, cookie) != 200,
+                               what="that the comparison ends")
 
 
 class GuardedSites(SiteCase):
