@@ -103,7 +103,6 @@ let histogram = optional("Histogram", "hdrhistogram-swift", trait: "CommandLine"
 let lifecycle = optional("ServiceLifecycle", "swift-service-lifecycle", trait: "ServiceLifecycle")
 let metrics = optional("Metrics", "swift-metrics", trait: "Metrics")
 let crypto = Target.Dependency.product(name: "Crypto", package: "swift-crypto")
-let cryptoExtras = Target.Dependency.product(name: "CryptoExtras", package: "swift-crypto")
 let asn1 = Target.Dependency.product(name: "SwiftASN1", package: "swift-asn1")
 let nioHTTP1 = Target.Dependency.product(name: "NIOHTTP1", package: "swift-nio")
 let nioTLS = Target.Dependency.product(name: "NIOTLS", package: "swift-nio")
@@ -167,7 +166,6 @@ let package = Package(
             name: "AviaryTLS",
             dependencies: [
                 "AviaryDigests", "CCertificates", nioCore, nioSSL, nioTLS, x509, asn1, crypto,
-                cryptoExtras,
             ],
             swiftSettings: strict + testable),
         .target(
@@ -188,7 +186,7 @@ let package = Package(
             swiftSettings: strict + testable),
         .target(
             name: "AviaryConfiguration",
-            dependencies: ["AviarySystem", "AviaryTLS", nioCore, logging, crypto],
+            dependencies: ["AviarySystem", "AviaryTLS", nioCore, logging],
             swiftSettings: strict + unoptimized + testable),
         .target(
             name: "AviaryLoad", dependencies: ["AviaryCore"], swiftSettings: strict + testable),
@@ -277,7 +275,7 @@ let package = Package(
             name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
         // Instructions for checksums that Swift has no name for.
         .target(name: "CChecksums"),
-        // MD5 and SHA-1, for the passwords of clients.
+        // MD5, SHA-1 and SHA-3, for the passwords of clients.
         .target(name: "CDigests"),
         // What NIOSSL does not expose of its BoringSSL.
         .target(name: "CCertificates", dependencies: [nioSSL]),

@@ -135,7 +135,8 @@ def clang(files: list[str]) -> bool:
     boringssl = ROOT / (os.environ.get("AVIARY_BUILD") or ".build") / BORINGSSL
     libraries = {
         "Benchmarks/etcdload.c": (nghttp2 and nghttp2 / "include", "micromamba is not installed"),
-        "Sources/CCertificates/CCertificates.c": (boringssl, "SwiftPM has not fetched BoringSSL yet"),
+        **{name: (boringssl, "SwiftPM has not fetched BoringSSL yet")
+           for name in files if name.startswith("Sources/CCertificates/")},
     }
     passed = True
     for name in files:

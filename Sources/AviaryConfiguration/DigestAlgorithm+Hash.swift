@@ -1,18 +1,17 @@
 import AviaryDigests
-import Crypto
-import FoundationEssentials
+import AviaryTLS
 
 extension DigestAlgorithm {
     package func hash(_ bytes: [UInt8]) -> [UInt8] {
         switch self {
         case .md5: Digests.md5(bytes)
         case .sha1: Digests.sha1(bytes)
-        case .sha256: Array(SHA256.hash(data: bytes))
-        case .sha384: Array(SHA384.hash(data: bytes))
-        case .sha512: Array(SHA512.hash(data: bytes))
-        case .sha3With256: Array(SHA3_256.hash(data: bytes))
-        case .sha3With384: Array(SHA3_384.hash(data: bytes))
-        case .sha3With512: Array(SHA3_512.hash(data: bytes))
+        case .sha256: HashFunction.sha256.hash(bytes)
+        case .sha384: HashFunction.sha384.hash(bytes)
+        case .sha512: HashFunction.sha512.hash(bytes)
+        case .sha3With256: Digests.sha3(bytes, bits: 256)
+        case .sha3With384: Digests.sha3(bytes, bits: 384)
+        case .sha3With512: Digests.sha3(bytes, bits: 512)
         }
     }
 }

@@ -2,8 +2,8 @@ import CDigests
 
 /// The hash functions of ZooKeeper's password authentication.
 ///
-/// The protocol requires them. Do not use them elsewhere: MD5 and SHA-1 are not
-/// collision-resistant.
+/// The protocol requires them. Do not use MD5 and SHA-1 elsewhere: they are not collision-resistant.
+/// SHA-2 comes from BoringSSL, which has no public SHA-3.
 package enum Digests {
     package static func md5(_ message: [UInt8]) -> [UInt8] {
         unsafe digest(of: message, length: 16, aviary_md5)
@@ -11,6 +11,13 @@ package enum Digests {
 
     package static func sha1(_ message: [UInt8]) -> [UInt8] {
         unsafe digest(of: message, length: 20, aviary_sha1)
+    }
+
+    /// - Parameter bits: the digest's size: 256, 384 or 512.
+    package static func sha3(_ message: [UInt8], bits: Int) -> [UInt8] {
+        precondition([256, 384, 512].contains(bits))
+        let length = bits / 8
+        return unsafe digest(of: message, length: length) { unsafe aviary_sha3($0, $1, $2, length) }
     }
 
     /// - Parameter function: writes `length` bytes.

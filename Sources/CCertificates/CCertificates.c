@@ -253,15 +253,3 @@ size_t aviary_decode_key(const char *pem, const char *password, uint8_t *out, si
     ERR_clear_error();
     return count;
 }
-
-long aviary_legacy_decrypt(
-    const uint8_t *key, size_t key_count, const uint8_t *iv, const uint8_t *in, size_t count, uint8_t *out) {
-    const EVP_CIPHER *cipher = key_count == 24 ? EVP_des_ede3_cbc() : EVP_rc2_40_cbc();
-    EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
-    int first = 0, rest = 0;
-    bool is_done = context && EVP_DecryptInit_ex(context, cipher, NULL, key, iv)
-        && EVP_DecryptUpdate(context, out, &first, in, (int)count) && EVP_DecryptFinal_ex(context, out + first, &rest);
-    EVP_CIPHER_CTX_free(context);
-    ERR_clear_error();
-    return is_done ? first + rest : -1;
-}

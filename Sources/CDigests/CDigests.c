@@ -111,3 +111,77 @@ void aviary_sha1(const uint8_t *message, size_t length, uint8_t *digest) {
     take(message, length, 64, 0, compress_sha1, state);
     for (int i = 0; i < 5; i++) write_big(state[i], 4, digest + 4 * i);
 }
+
+// SHA-3
+
+// Keccak's state has 5 by 5 lanes of 64 bits. The steps have their names from FIPS 202, section 3.2.
+#define LANE(x, y) ((x) % 5 + 5 * ((y) % 5))
+enum { KECCAK_LANES = 25, KECCAK_ROUNDS = 24 };
+
+static uint64_t rotate(uint64_t lane, int bits) { return bits == 0 ? lane : LEFT(lane, bits); }
+
+static void theta(uint64_t *lanes) {
+    uint64_t parities[5] = {0};
+    for (int i = 0; i < KECCAK_LANES; i++) parities[i % 5] ^= lanes[i];
+    for (int i = 0; i < KECCAK_LANES; i++) lanes[i] ^= parities[(i + 4) % 5] ^ rotate(parities[(i + 1) % 5], 1);
+}
+
+// Both steps visit the lanes in the same order, so each lane is rotated on the way to its new place.
+static void rho_and_pi(uint64_t *lanes) {
+    int x = 1, y = 0;
+    uint64_t moving = lanes[LANE(x, y)];
+    for (int t = 0; t < KECCAK_LANES - 1; t++) {
+        int next_y = (2 * x + 3 * y) % 5;
+        x = y;
+        y = next_y;
+        uint64_t displaced = lanes[LANE(x, y)];
+        lanes[LANE(x, y)] = rotate(moving, (t + 1) * (t + 2) / 2 % 64);
+        moving = displaced;
+    }
+}
+
+static void chi(uint64_t *lanes) {
+    for (int y = 0; y < 5; y++) {
+        uint64_t row[5];
+        memcpy(row, lanes + LANE(0, y), sizeof row);
+        for (int x = 0; x < 5; x++) lanes[LANE(x, y)] ^= ~row[(x + 1) % 5] & row[(x + 2) % 5];
+    }
+}
+
+// A round's constant is the next seven bits of a linear feedback shift register.
+static void iota(uint64_t *lanes, uint8_t *shift_register) {
+    for (int j = 0; j < 7; j++) {
+        lanes[0] ^= (uint64_t)(*shift_register & 1) << ((1 << j) - 1);
+        *shift_register = (uint8_t)(*shift_register << 1) ^ (*shift_register & 0x80 ? 0x71 : 0);
+    }
+}
+
+static void permute(uint64_t *lanes) {
+    uint8_t shift_register = 1;
+    for (int round = 0; round < KECCAK_ROUNDS; round++) {
+        theta(lanes);
+        rho_and_pi(lanes);
+        chi(lanes);
+        iota(lanes, &shift_register);
+    }
+}
+
+static void absorb(uint64_t *lanes, size_t position, uint8_t byte) {
+    lanes[position / 8] ^= (uint64_t)byte << position % 8 * 8;
+}
+
+void aviary_sha3(const uint8_t *message, size_t length, uint8_t *digest, size_t digest_length) {
+    uint64_t lanes[KECCAK_LANES] = {0};
+    size_t rate = sizeof lanes - 2 * digest_length;
+    for (size_t i = 0; i < length; i++) {
+        absorb(lanes, i % rate, message[i]);
+        if (i % rate == rate - 1) permute(lanes);
+    }
+
+    // SHA-3's suffix 01, and then the padding 10*1 up to the end of the block.
+    absorb(lanes, length % rate, 0x06);
+    absorb(lanes, rate - 1, 0x80);
+    permute(lanes);
+
+    for (size_t i = 0; i < digest_length / 8; i++) write_little(lanes[i], 8, digest + 8 * i);
+}

@@ -1,13 +1,11 @@
-import Crypto
-import CryptoExtras
 import SwiftASN1
 
 /// Modern password-based encryption: PBKDF2 and AES (RFC 8018).
 struct PBES2 {
     private let salt: [UInt8]
     private let rounds: Int
-    private let hash: KDF.Insecure.PBKDF2.HashFunction
-    private let keyLength: Int
+    private let hash: HashFunction
+    private let cipher: BlockCipher
     private let initialVector: [UInt8]
 
     /// The maximum iteration count. `keytool` uses 10,000 iterations and openssl 2,048; the
@@ -22,7 +20,7 @@ struct PBES2 {
         let derivation = parts[1].children[0].children
         let scheme = parts[1].children[1].children
         guard derivation.count == 2, derivation[0].objectIdentifier == .pbkdf2, scheme.count == 2,
-            let cipher = scheme[0].objectIdentifier, let keyLength = Self.keyLengths[cipher]
+            let identifier = scheme[0].objectIdentifier, let cipher = Self.ciphers[identifier]
         else { return nil }
         let parameters = derivation[1].children
         guard parameters.count >= 2, let rounds = try? Int(derEncoded: parameters[1]),
@@ -33,30 +31,24 @@ struct PBES2 {
         salt = parameters[0].octets
         self.rounds = rounds
         self.hash = hash
-        self.keyLength = keyLength
+        self.cipher = cipher
         initialVector = scheme[1].octets
     }
 
     /// Returns the plaintext, or nil if the password is wrong or the bytes are corrupt.
     func decrypt(_ bytes: [UInt8], _ password: String) -> [UInt8]? {
-        do {
-            let key = try KDF.Insecure.PBKDF2.deriveKey(
-                from: Array(password.utf8), salt: salt, using: hash, outputByteCount: keyLength,
-                unsafeUncheckedRounds: rounds)
-            let start = try AES._CBC.IV(ivBytes: initialVector)
-            return Array(try AES._CBC.decrypt(bytes, using: key, iv: start))
-        } catch {
-            return nil
-        }
+        let key = hash.pbkdf2(
+            count: cipher.keyLength, password: Array(password.utf8), salt: salt, rounds: rounds)
+        return cipher.decrypt(bytes, key: key, initializationVector: initialVector)
     }
 
-    private static let keyLengths: [ASN1ObjectIdentifier: Int] = [
-        [2, 16, 840, 1, 101, 3, 4, 1, 2]: 16, [2, 16, 840, 1, 101, 3, 4, 1, 22]: 24,
-        [2, 16, 840, 1, 101, 3, 4, 1, 42]: 32,
+    private static let ciphers: [ASN1ObjectIdentifier: BlockCipher] = [
+        [2, 16, 840, 1, 101, 3, 4, 1, 2]: .aes128, [2, 16, 840, 1, 101, 3, 4, 1, 22]: .aes192,
+        [2, 16, 840, 1, 101, 3, 4, 1, 42]: .aes256,
     ]
 
-    private static let hashes: [ASN1ObjectIdentifier: KDF.Insecure.PBKDF2.HashFunction] = [
-        .hmacSHA1: .insecureSHA1, [1, 2, 840, 113_549, 2, 9]: .sha256,
+    private static let hashes: [ASN1ObjectIdentifier: HashFunction] = [
+        .hmacSHA1: .sha1, [1, 2, 840, 113_549, 2, 9]: .sha256,
         [1, 2, 840, 113_549, 2, 10]: .sha384, [1, 2, 840, 113_549, 2, 11]: .sha512,
     ]
 }

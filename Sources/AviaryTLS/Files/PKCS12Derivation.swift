@@ -2,9 +2,9 @@
 struct PKCS12Derivation {
     let salt: [UInt8]
     let rounds: Int
-    /// The size of the hash function's input blocks, in bytes.
-    let blockLength: Int
-    let hash: ([UInt8]) -> [UInt8]
+    let hash: HashFunction
+
+    private var blockLength: Int { hash.blockLength }
 
     /// - Parameter purpose: 1 for a key, 2 for an initialization vector, 3 for the key of a MAC.
     func derive(_ count: Int, purpose: UInt8, _ password: String) -> [UInt8] {
@@ -13,7 +13,7 @@ struct PKCS12Derivation {
         var output: [UInt8] = []
         while output.count < count {
             var digest = filled([purpose]) + input
-            for _ in 0..<rounds { digest = hash(digest) }
+            for _ in 0..<rounds { digest = hash.hash(digest) }
             output += digest
             let addend = filled(digest)
             for start in stride(from: 0, to: input.count, by: blockLength) {

@@ -1,4 +1,3 @@
-import Crypto
 import SwiftASN1
 
 /// The integrity check of a PKCS #12 file (RFC 7292, section 4).
@@ -22,21 +21,16 @@ struct PKCS12MAC {
     /// Nil if the algorithm is not supported.
     func matches(password: String) -> Bool? {
         guard let algorithm else { return false }
-        return switch algorithm {
-        case [1, 3, 14, 3, 2, 26]: matches(password, Insecure.SHA1.self)
-        case [2, 16, 840, 1, 101, 3, 4, 2, 1]: matches(password, SHA256.self)
-        case [2, 16, 840, 1, 101, 3, 4, 2, 2]: matches(password, SHA384.self)
-        case [2, 16, 840, 1, 101, 3, 4, 2, 3]: matches(password, SHA512.self)
-        default: nil
-        }
+        guard let hash = Self.hashes[algorithm] else { return nil }
+        guard let rounds, (1...PBES2.maximumRounds).contains(rounds) else { return false }
+
+        let derivation = PKCS12Derivation(salt: salt, rounds: rounds, hash: hash)
+        let key = derivation.derive(hash.length, purpose: 3, password)
+        return hash.hmac(of: content, key: key) == code
     }
 
-    private func matches<Hash: HashFunction>(_ password: String, _: Hash.Type) -> Bool {
-        guard let rounds, (1...PBES2.maximumRounds).contains(rounds) else { return false }
-        let derivation = PKCS12Derivation(
-            salt: salt, rounds: rounds, blockLength: Hash.blockByteCount
-        ) { Array(Hash.hash(data: $0)) }
-        let key = SymmetricKey(data: derivation.derive(Hash.Digest.byteCount, purpose: 3, password))
-        return HMAC<Hash>.isValidAuthenticationCode(code, authenticating: content, using: key)
-    }
+    private static let hashes: [ASN1ObjectIdentifier: HashFunction] = [
+        [1, 3, 14, 3, 2, 26]: .sha1, [2, 16, 840, 1, 101, 3, 4, 2, 1]: .sha256,
+        [2, 16, 840, 1, 101, 3, 4, 2, 2]: .sha384, [2, 16, 840, 1, 101, 3, 4, 2, 3]: .sha512,
+    ]
 }

@@ -1,5 +1,3 @@
-import Crypto
-
 /// Fingerprints of the files that an endpoint uses, so that tools can tell whether a server has
 /// loaded a copy of the same files.
 package struct LoadedCertificates: Hashable, Sendable {
@@ -22,7 +20,7 @@ package struct LoadedCertificates: Hashable, Sendable {
 
     /// The first eight bytes of the SHA-256 hash, in hexadecimal.
     static func fingerprint(of bytes: [UInt8]) -> String {
-        Array(SHA256.hash(data: bytes)).prefix(8).hexadecimal()
+        HashFunction.sha256.hash(bytes).prefix(8).hexadecimal()
     }
 }
 

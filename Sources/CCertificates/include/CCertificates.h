@@ -1,4 +1,4 @@
-// The parts of swift-nio-ssl's BoringSSL that NIOSSL does not expose: X.509, revocation lists and old ciphers.
+// The parts of swift-nio-ssl's BoringSSL that NIOSSL does not expose: X.509, revocation lists, hashes and ciphers.
 #ifndef AVIARY_CERTIFICATES_H
 #define AVIARY_CERTIFICATES_H
 
@@ -59,8 +59,25 @@ bool aviary_crl_contains(aviary_crl *crl, aviary_certificate *certificate);
 
 /// Writes a private key of any PEM form as plain PKCS #8, and returns its length; 0 if it cannot be read.
 size_t aviary_decode_key(const char *pem, const char *password, uint8_t *out, size_t capacity);
-/// Triple DES with a key of 24 bytes, or RC2 with one of 5. `out` needs `count` + 8 bytes. Returns -1 on failure.
-long aviary_legacy_decrypt(
-    const uint8_t *key, size_t key_count, const uint8_t *iv, const uint8_t *in, size_t count, uint8_t *out);
+
+typedef enum { AVIARY_SHA1, AVIARY_SHA256, AVIARY_SHA384, AVIARY_SHA512 } aviary_hash;
+
+size_t aviary_hash_length(aviary_hash hash);
+size_t aviary_hash_block_length(aviary_hash hash);
+/// `out` needs the hash's length, as for `aviary_hmac`. These fail only if memory runs out.
+bool aviary_digest(aviary_hash hash, const uint8_t *in, size_t count, uint8_t *out);
+bool aviary_hmac(aviary_hash hash, const uint8_t *key, size_t key_count, const uint8_t *in, size_t count, uint8_t *out);
+bool aviary_pbkdf2(
+    aviary_hash hash, const uint8_t *password, size_t password_count, const uint8_t *salt, size_t salt_count,
+    uint32_t rounds, uint8_t *out, size_t out_count);
+
+/// Each in CBC mode, with the padding of PKCS #7.
+typedef enum { AVIARY_RC2_40, AVIARY_TRIPLE_DES, AVIARY_AES_128, AVIARY_AES_192, AVIARY_AES_256 } aviary_cipher;
+
+size_t aviary_cipher_key_length(aviary_cipher cipher);
+size_t aviary_cipher_block_length(aviary_cipher cipher);
+/// `iv` has one block, and `out` needs one more than `in`. Returns the plaintext's length, or -1 on failure.
+long aviary_decrypt(
+    aviary_cipher cipher, const uint8_t *key, const uint8_t *iv, const uint8_t *in, size_t count, uint8_t *out);
 
 #endif
