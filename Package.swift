@@ -102,12 +102,12 @@ let arguments = optional("ArgumentParser", "swift-argument-parser", trait: "Comm
 let histogram = optional("Histogram", "hdrhistogram-swift", trait: "CommandLine")
 let lifecycle = optional("ServiceLifecycle", "swift-service-lifecycle", trait: "ServiceLifecycle")
 let metrics = optional("Metrics", "swift-metrics", trait: "Metrics")
-let crypto = Target.Dependency.product(name: "Crypto", package: "swift-crypto")
+let crypto = optional("Crypto", "swift-crypto", trait: "CommandLine")
+let x509 = optional("X509", "swift-certificates", trait: "CommandLine")
 let asn1 = Target.Dependency.product(name: "SwiftASN1", package: "swift-asn1")
 let nioHTTP1 = Target.Dependency.product(name: "NIOHTTP1", package: "swift-nio")
 let nioTLS = Target.Dependency.product(name: "NIOTLS", package: "swift-nio")
 let nioSSL = Target.Dependency.product(name: "NIOSSL", package: "swift-nio-ssl")
-let x509 = Target.Dependency.product(name: "X509", package: "swift-certificates")
 let tracing = optional("Tracing", "swift-distributed-tracing", trait: "Tracing")
 
 /// CCertificates includes private headers of swift-nio-ssl, which change even in patch releases. So these are the
@@ -164,10 +164,12 @@ let package = Package(
         // Certificates, key stores and encrypted connections: the only target that imports NIOSSL.
         .target(
             name: "AviaryTLS",
-            dependencies: [
-                "AviaryDigests", "CCertificates", nioCore, nioSSL, nioTLS, x509, asn1, crypto,
-            ],
+            dependencies: ["AviaryDigests", "CCertificates", nioCore, nioSSL, nioTLS, asn1],
             swiftSettings: strict + testable),
+        // The certificate authority. Its packages bring a second BoringSSL, so only the tools import it.
+        .target(
+            name: "AviaryIssuing", dependencies: ["AviaryTLS", x509, asn1, crypto],
+            swiftSettings: strict + unoptimized),
         .target(
             name: "Zab", dependencies: ["AviaryWire", nioCore, deque], swiftSettings: hot + testable
         ),
@@ -230,7 +232,9 @@ let package = Package(
             swiftSettings: strict + compact + testable),
         .target(
             name: "AviaryTools",
-            dependencies: ["AviaryBulkTools", "AviaryRecipes", "AviaryDoctor", signals],
+            dependencies: [
+                "AviaryBulkTools", "AviaryRecipes", "AviaryDoctor", "AviaryIssuing", signals,
+            ],
             swiftSettings: strict + unoptimized + testable),
         .executableTarget(
             name: "aviary",
@@ -295,7 +299,7 @@ let package = Package(
         // What is fuzzed, linked into tests and the fuzzer only.
         .target(
             name: "AviaryFuzzing",
-            dependencies: ["AviaryAdmin", "AviaryRecipes", nioCore, nioHTTP1, logging],
+            dependencies: ["AviaryAdmin", "AviaryRecipes", nioCore, nioHTTP1, logging, x509],
             path: "Tests/Fuzzing/AviaryFuzzing", swiftSettings: relaxed),
         // Clocks, random numbers and threads that one seed decides; linked into RecipeSimulation only.
         .target(name: "CSeededProcess", path: "Tests/Support/CSeededProcess"),
@@ -312,7 +316,7 @@ let package = Package(
         tests("AviaryWireTests", of: ["AviaryWire", nioCore]),
         tests("AviaryRecipesTests", of: ["AviaryRecipes", "AviaryTesting", nioCore]),
         tests("AviaryDigestsTests", of: ["AviaryConfiguration"]),
-        tests("AviaryTLSTests", of: ["AviaryTLS", nioEmbedded]),
+        tests("AviaryTLSTests", of: ["AviaryIssuing", nioEmbedded]),
         tests("ZabTests", of: ["AviaryCore", nioCore]),
         tests("AviaryCoreTests", of: ["AviaryLoad", "CGlibc", nioCore]),
         tests("AviaryStorageTests", of: ["AviaryServer", "AviarySimulation", nioCore]),

@@ -1,3 +1,4 @@
+import AviaryIssuing
 import Foundation
 import TestSupport
 import Testing

@@ -2,7 +2,6 @@ import FoundationEssentials
 import NIOSSL
 import TestSupport
 import Testing
-import X509
 
 @testable import AviaryTLS
 

@@ -1,9 +1,9 @@
-import SwiftASN1
+package import SwiftASN1
 
 /// Helpers for extracting a few fields from an ASN.1 structure.
 extension ASN1Node {
     /// The child nodes; empty for a primitive node.
-    var children: [ASN1Node] {
+    package var children: [ASN1Node] {
         guard case .constructed(let nodes) = content else { return [] }
         return Array(nodes)
     }

@@ -148,7 +148,9 @@ extension PEMBlock {
 }
 
 /// Parses all certificates in the PEM blocks, including those in PKCS #7 bundles.
-func certificates(of blocks: [PEMBlock], _ path: String) throws(TLSFileError) -> [TLSCertificate] {
+package func certificates(of blocks: [PEMBlock], _ path: String) throws(TLSFileError)
+    -> [TLSCertificate]
+{
     let encoded = blocks.filter { $0.isCertificate || $0.label == "PKCS7" }.map(\.der)
     return try certificates(encoded.flatMap { PKCS7.certificates(in: $0) ?? [$0] }, path)
 }

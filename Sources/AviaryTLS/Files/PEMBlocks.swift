@@ -5,23 +5,23 @@
 #endif
 
 /// One block of a PEM file, from its `BEGIN` to its `END`.
-struct PEMBlock {
+package struct PEMBlock {
     /// The block's type, such as `CERTIFICATE` or `PRIVATE KEY`.
-    let label: String
+    package let label: String
     /// The block normalized for the libraries, without whitespace added by editors or mail
     /// programs.
-    let text: String
+    package let text: String
 
     var bytes: [UInt8] { Array(text.utf8) }
 
     /// The decoded content; empty if the content is not base64.
-    var der: [UInt8] {
+    package var der: [UInt8] {
         let content = text.split(separator: "\n").dropFirst().dropLast().joined()
         return Data(base64Encoded: content).map { Array($0) } ?? []
     }
 
-    var isCertificate: Bool { label == "CERTIFICATE" || label == "X509 CERTIFICATE" }
-    var isPrivateKey: Bool { label.hasSuffix("PRIVATE KEY") }
+    package var isCertificate: Bool { label == "CERTIFICATE" || label == "X509 CERTIFICATE" }
+    package var isPrivateKey: Bool { label.hasSuffix("PRIVATE KEY") }
     /// Whether the block is a PKCS #8 key, plain or encrypted, which is the format that Java reads.
     var isPKCS8: Bool { label == "PRIVATE KEY" || label == "ENCRYPTED PRIVATE KEY" }
     var isEncrypted: Bool {
@@ -49,7 +49,7 @@ struct PEMBlock {
     /// All blocks of a file, in order. Text outside the blocks is ignored. An unterminated block is
     /// returned without content, so that a truncated file is not mistaken for a file with fewer
     /// blocks.
-    static func all(in bytes: [UInt8]) -> [PEMBlock] {
+    package static func all(in bytes: [UInt8]) -> [PEMBlock] {
         text(of: bytes).split(separator: begin, omittingEmptySubsequences: false).dropFirst().map {
             part in
             let label = part.prefix { $0 != "-" }

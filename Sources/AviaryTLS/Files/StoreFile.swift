@@ -71,11 +71,11 @@ package struct StoreFile: Sendable, Hashable {
     private static let maximumSecretBytes = 64 << 10
 }
 
-enum FileBytes {
+package enum FileBytes {
     /// The maximum file size. For comparison, a system's whole CA bundle is under 1 MiB.
-    static let maximumStoreBytes = 64 << 20
+    package static let maximumStoreBytes = 64 << 20
 
-    static func read(
+    package static func read(
         _ path: String, limit: Int = maximumStoreBytes
     ) throws(TLSFileError) -> [UInt8] {
         let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC)

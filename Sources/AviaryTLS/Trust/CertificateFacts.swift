@@ -28,7 +28,7 @@ package struct CertificateFacts: Sendable, Hashable {
         self.init(try KeyStore(file).entry(for: .server).certificate)
     }
 
-    init(_ certificate: TLSCertificate) {
+    package init(_ certificate: TLSCertificate) {
         name = certificate.name
         issuer = certificate.shownIssuer
         hosts = certificate.hosts

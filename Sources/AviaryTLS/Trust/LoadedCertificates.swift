@@ -19,7 +19,7 @@ package struct LoadedCertificates: Hashable, Sendable {
     }
 
     /// The first eight bytes of the SHA-256 hash, in hexadecimal.
-    static func fingerprint(of bytes: [UInt8]) -> String {
+    package static func fingerprint(of bytes: [UInt8]) -> String {
         HashFunction.sha256.hash(bytes).prefix(8).hexadecimal()
     }
 }

@@ -70,7 +70,7 @@ extension DER {
 }
 
 extension Sequence<UInt8> {
-    func hexadecimal(separator: String = "") -> String {
+    package func hexadecimal(separator: String = "") -> String {
         map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined(separator: separator)
     }
 }

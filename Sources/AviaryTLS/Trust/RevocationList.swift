@@ -8,7 +8,7 @@ import SwiftASN1
 #endif
 
 /// Revoked certificates (RFC 5280, section 5), from a file with one or more lists, in PEM or DER.
-struct RevocationList: Sendable {
+package struct RevocationList: Sendable {
     /// Thread-safe: BoringSSL's only mutation is sorting the entries, which it does under a lock.
     @safe private final class List: @unchecked Sendable {
         let handle: OpaquePointer
@@ -38,7 +38,7 @@ struct RevocationList: Sendable {
     private(set) var notices: [String] = []
 
     /// - Parameter issuers: the trusted certificates.
-    init(_ path: String, issuers: [TLSCertificate]) throws(TLSFileError) {
+    package init(_ path: String, issuers: [TLSCertificate]) throws(TLSFileError) {
         try self.init(try FileBytes.read(path), path, issuers: issuers)
     }
 
@@ -87,6 +87,11 @@ struct RevocationList: Sendable {
         notices.append(
             "\(path) lacks \(missing.count) of the earlier revocations, such as serial \(example); they "
                 + "stay in force. Is it an outdated copy?")
+    }
+
+    /// - Parameter serial: in hexadecimal, with colons.
+    package func hasEntry(serial: String, issuer: String) -> Bool {
+        entries.contains { $0.serial == serial && $0.issuer == issuer }
     }
 
     func contains(_ certificate: TLSCertificate) -> Bool {

@@ -9,8 +9,8 @@ import SwiftASN1
 
 /// An X.509 certificate as BoringSSL reads it. It is thread-safe, because it is immutable after
 /// parsing.
-@safe final class TLSCertificate: @unchecked Sendable {
-    let der: [UInt8]
+@safe package final class TLSCertificate: @unchecked Sendable {
+    package let der: [UInt8]
     let fields: aviary_certificate_fields
     let handle: OpaquePointer
 
@@ -19,7 +19,7 @@ import SwiftASN1
     /// this process format very large names.
     private static let maximumShownNameBytes = 1024
 
-    init?(der: [UInt8]) {
+    package init?(der: [UInt8]) {
         var fields = aviary_certificate_fields()
         guard let handle = unsafe aviary_certificate_parse(der, der.count, &fields) else {
             return nil
@@ -109,10 +109,12 @@ import SwiftASN1
 }
 
 extension TLSCertificate: Hashable {
-    static func == (left: TLSCertificate, right: TLSCertificate) -> Bool { left.der == right.der }
+    package static func == (left: TLSCertificate, right: TLSCertificate) -> Bool {
+        left.der == right.der
+    }
 
     /// Hashes only the end of the signature.
-    func hash(into hasher: inout Hasher) { hasher.combine(der.suffix(16)) }
+    package func hash(into hasher: inout Hasher) { hasher.combine(der.suffix(16)) }
 }
 
 extension [UInt8] {

@@ -1,4 +1,5 @@
 import AviaryCommandLine
+import AviaryIssuing
 import AviarySystem
 import AviaryTLS
 

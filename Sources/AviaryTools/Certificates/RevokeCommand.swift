@@ -1,5 +1,6 @@
 import ArgumentParser
 import AviaryCommandLine
+import AviaryIssuing
 import AviaryTLS
 import AviaryText
 

@@ -1,4 +1,5 @@
 import AviaryCommandLine
+import AviaryIssuing
 import AviaryStorage
 import AviarySystem
 import AviaryTLS

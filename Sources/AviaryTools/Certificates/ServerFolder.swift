@@ -1,5 +1,6 @@
 import AviaryCommandLine
 import AviaryConfiguration
+import AviaryIssuing
 import AviarySystem
 import AviaryTLS
 import AviaryText

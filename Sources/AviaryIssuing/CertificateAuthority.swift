@@ -1,12 +1,8 @@
+package import AviaryTLS
 import Crypto
+import FoundationEssentials
 import SwiftASN1
 import X509
-
-#if canImport(FoundationEssentials)
-    import FoundationEssentials
-#else
-    import Foundation
-#endif
 
 /// The subject, hosts and roles of a certificate to issue.
 package struct CertificateRequest: Sendable, Hashable {

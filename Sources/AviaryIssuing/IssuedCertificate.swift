@@ -1,3 +1,4 @@
+package import AviaryTLS
 import SwiftASN1
 import X509
 
@@ -31,9 +32,7 @@ package struct IssuedCertificate: Sendable, Hashable {
 
     /// Whether this certificate appears in a file of revocation lists. Signatures are not checked.
     package func isListed(in path: String) throws(TLSFileError) -> Bool {
-        try RevocationList(path, issuers: []).entries.contains {
-            $0.serial == serialNumber && $0.issuer == facts.issuer
-        }
+        try RevocationList(path, issuers: []).hasEntry(serial: serialNumber, issuer: facts.issuer)
     }
 
     /// The serial number in hexadecimal.

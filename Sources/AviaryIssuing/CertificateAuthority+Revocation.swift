@@ -1,11 +1,7 @@
+import AviaryTLS
+import FoundationEssentials
 import SwiftASN1
 import X509
-
-#if canImport(FoundationEssentials)
-    import FoundationEssentials
-#else
-    import Foundation
-#endif
 
 /// Certificate revocation lists (RFC 5280, section 5), which swift-certificates cannot write.
 extension CertificateAuthority {
