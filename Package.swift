@@ -70,7 +70,7 @@ func tests(_ name: String, of dependencies: [Target.Dependency], exclude: [Strin
         swiftSettings: relaxed + unoptimized + (sanitizer == nil ? withoutLineTables : []))
 }
 
-/// The release of `aviary` needs no Swift where it runs, and starts in half the time: the loader has
+/// The release of `aviary` or `aviary-server` needs no Swift where it runs, and starts in half the time: the loader has
 /// no libraries of Swift to find and to bind. Nobody loads what could look for its symbols, so that
 /// the linker may leave out what is not used. The last two are what FoundationEssentials stands on;
 /// lld, since gold warns of a function of FoundationEssentials that nothing here calls. The modules that
@@ -120,6 +120,7 @@ let package = Package(
     platforms: [.macOS(.v15), .iOS(.v18), .tvOS(.v18), .watchOS(.v11), .visionOS(.v2)],
     products: [
         .executable(name: "aviary", targets: ["aviary"]),
+        .executable(name: "aviary-server", targets: ["AviaryServerProgram"]),
         .library(name: "AviaryClient", targets: ["AviaryClient"]),
         .library(name: "AviaryRecipes", targets: ["AviaryRecipes"]),
         .library(name: "AviaryTesting", targets: ["AviaryTesting"]),
@@ -236,11 +237,18 @@ let package = Package(
                 "AviaryBulkTools", "AviaryRecipes", "AviaryDoctor", "AviaryIssuing", signals,
             ],
             swiftSettings: strict + unoptimized + testable),
+        .target(
+            name: "AviaryLaunch",
+            dependencies: ["AviaryAdmin", "CCrashReport", arguments, signals],
+            swiftSettings: strict + unoptimized),
+        // The README's first build. Scripts/check keeps the client and the tools out of it.
+        .executableTarget(
+            name: "AviaryServerProgram", dependencies: ["AviaryLaunch", arguments],
+            swiftSettings: strict + unoptimized, linkerSettings: standsAlone),
         .executableTarget(
             name: "aviary",
             dependencies: [
-                "AviaryAdmin", "AviaryServer", "AviaryShell", "AviaryTools", "AviarySimulation",
-                "CCrashReport", signals,
+                "AviaryLaunch", "AviaryShell", "AviaryTools", "AviarySimulation", signals,
                 // SwiftPM completes the module aliases of Tests/Traits only for a product's direct dependencies.
                 "AviaryDigests",
             ],

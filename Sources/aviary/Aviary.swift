@@ -1,10 +1,9 @@
 import ArgumentParser
 import AviaryCommandLine
-import AviaryServer
+import AviaryLaunch
 import AviaryShell
 import AviarySystem
 import AviaryTools
-import CCrashReport
 
 @main
 struct Aviary: AsyncParsableCommand {
@@ -48,7 +47,7 @@ struct Aviary: AsyncParsableCommand {
 
             docs/tools.md describes the commands for a server's files.
             """,
-        version: "aviary \(AviaryVersion.number)",
+        version: Program.version,
         groupedSubcommands: [
             CommandGroup(
                 name: "Server",
@@ -61,29 +60,11 @@ struct Aviary: AsyncParsableCommand {
             CommandGroup(name: "Development", subcommands: [SimulateCommand.self]),
         ])
 
-    /// Like ArgumentParser's `main`, except that a usage error exits with status 2, as any invalid
-    /// value does.
     static func main() async {
-        unsafe aviary_report_crashes(AviaryVersion.withCommit)
-        SharedThreads.limit()
-        do {
-            var command = try parseAsRoot()
-            if var command = command as? any AsyncParsableCommand {
-                try await command.run()
-            } else {
-                try command.run()
-            }
-        } catch {
-            if let help = HelpScreen.text(for: error) {
-                writeToStandardOutput(help + "\n")
-                exit()
-            }
-            guard exitCode(for: error) == .validationFailure else { exit(withError: error) }
-            let arguments = CommandLine.arguments.dropFirst()
-            let message =
-                unknownCommand(in: arguments, below: configuration) ?? fullMessage(for: error)
-            writeToStandardError(ArgumentPasswords.hidden(in: message) + "\n")
-            exit(withError: ExitCode(2))
+        await Program.run(Self.self) { message in
+            let suggestion = unknownCommand(
+                in: CommandLine.arguments.dropFirst(), below: configuration)
+            return ArgumentPasswords.hidden(in: suggestion ?? message)
         }
     }
 

@@ -1,5 +1,6 @@
 import ArgumentParser
 import AviaryConfiguration
+import AviaryLaunch
 import AviaryServer
 import AviarySystem
 import AviaryText

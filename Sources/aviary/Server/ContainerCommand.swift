@@ -1,4 +1,5 @@
 import ArgumentParser
+import AviaryLaunch
 import AviaryTools
 
 struct ContainerCommand: ParsableCommand {

@@ -2,14 +2,14 @@ import ArgumentParser
 import AviarySystem
 
 /// ArgumentParser's help, except that example commands stay on one line, so they can be pasted.
-enum HelpScreen {
-    private static let unlimitedColumns = 100_000
+enum HelpScreen<Root: ParsableCommand> {
+    private static var unlimitedColumns: Int { 100_000 }
     /// Examples are indented by this much, and their explanations by more.
-    private static let exampleIndentation = 2
+    private static var exampleIndentation: Int { 2 }
 
     /// The help that `error` asks for; nil if it is not a request for help.
     static func text(for error: any Error) -> String? {
-        guard Aviary.exitCode(for: error) == .success else { return nil }
+        guard Root.exitCode(for: error) == .success else { return nil }
         let unwrapped = lines(for: error, columns: unlimitedColumns)
         guard unwrapped.first?.hasPrefix("OVERVIEW:") == true else { return nil }
         let columns = Environment["COLUMNS"].flatMap { Int($0) } ?? Terminal().columns
@@ -20,7 +20,7 @@ enum HelpScreen {
     }
 
     private static func lines(for error: any Error, columns: Int?) -> [Substring] {
-        Aviary.fullMessage(for: error, columns: columns)
+        Root.fullMessage(for: error, columns: columns)
             .split(separator: "\n", omittingEmptySubsequences: false)
     }
 

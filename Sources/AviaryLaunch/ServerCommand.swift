@@ -2,13 +2,13 @@ public import ArgumentParser
 import AviaryConfiguration
 import AviaryServer
 import AviarySystem
-import AviaryTools
 import CCrashReport
 public import Logging
 import Synchronization
 
-struct ServerCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+/// `aviary server`, and all of `aviary-server`.
+package struct ServerCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "server",
         abstract: "Run a server until SIGTERM or Ctrl-C.",
         discussion: """
@@ -41,9 +41,11 @@ struct ServerCommand: AsyncParsableCommand {
     @Flag(help: "Print the keys that have an effect in a zoo.cfg, with examples, and exit.")
     var keys = false
 
-    func run() async throws { try await run(agent: nil) }
+    package init() {}
 
-    func run(agent: PodAgent?, isContainer: Bool = false) async throws {
+    package func run() async throws { try await run(agent: nil) }
+
+    package func run(agent: (any ServerAgent)?, isContainer: Bool = false) async throws {
         if keys {
             for line in ZooCfg.keys { writeToStandardOutput(line + "\n") }
             return

@@ -1,11 +1,11 @@
 import ArgumentParser
-import AviaryConfiguration
+package import AviaryConfiguration
 import AviaryServer
 import AviarySystem
 
 /// The sources of a server's settings: a file, the command line, and the JVM flags in environment
 /// variables.
-struct ConfigurationSource: ParsableArguments {
+package struct ConfigurationSource: ParsableArguments {
     @Argument(help: "The configuration to run with.", completion: .file(extensions: ["cfg"]))
     var zooCfg: String?
 
@@ -25,7 +25,10 @@ struct ConfigurationSource: ParsableArguments {
     @Option(help: .private)
     var otherEnvDir: String?
 
-    func read() throws(ConfigurationError) -> (ServerConfiguration, [ConfigurationWarning]) {
+    package init() {}
+
+    package func read() throws(ConfigurationError) -> (ServerConfiguration, [ConfigurationWarning])
+    {
         let text: String
         do throws(TextFileError) {
             text =

@@ -2,9 +2,7 @@ import AviaryAdmin
 import AviaryConfiguration
 import AviaryServer
 import AviarySystem
-import AviaryTools
 import Logging
-import Synchronization
 import UnixSignals
 
 /// Runs a server until it is asked to stop.
@@ -15,7 +13,7 @@ enum Launcher {
     ///   - agent: in a pod of the Helm chart, decides when SIGTERM takes effect.
     ///   - started: called with a line to print when clients can connect.
     static func run(
-        _ configuration: ServerConfiguration, _ reloader: Reloader, agent: PodAgent?,
+        _ configuration: ServerConfiguration, _ reloader: Reloader, agent: (any ServerAgent)?,
         logger: Logger,
         started: @escaping @Sendable (String) -> Void
     ) async throws(LaunchError) {
@@ -32,70 +30,10 @@ enum Launcher {
     }
 }
 
-/// Gives signal handlers and a pod's agent access to the server once it has started.
-private final class RunningServer: PodServer {
-    private let server = Mutex<Server?>(nil)
-    private let reloads = AsyncStream.makeStream(
-        of: (cause: String, done: Server.ReloadCompletion).self)
-
-    private let stopCount = Mutex(0)
-
-    /// The first begins the drain, and the second ends it.
-    var stopRequests: Int { stopCount.withLock { $0 } }
-
-    func countStopRequest() { stopCount.withLock { $0 += 1 } }
-
-    func set(_ server: Server?) {
-        self.server.withLock { $0 = server }
-        server?.onReloadRequest { [requests = reloads.continuation] in
-            requests.yield(("aviary reload", $0))
-        }
-    }
-
-    /// Carries out one reload at a time, beginning with those that were requested during startup.
-    func reloadOnRequest(_ reloader: Reloader, _ logger: Logger) async {
-        for await (cause, done) in reloads.stream {
-            guard let server = server.withLock({ $0 }) else { continue }
-            done(await reloader.reload(server, cause: cause, logger))
-        }
-    }
-
-    func expectMembers(at hosts: [String]) { server.withLock { $0 }?.expectMembers(at: hosts) }
-
-    func setMemberFallback(password: String?) {
-        server.withLock { $0 }?.setMemberFallback(password: password)
-    }
-
-    func replaceMemberPasswords(user: String, accepted: [String: String]) -> Bool {
-        guard let server = server.withLock({ $0 }) else { return false }
-        server.replaceMemberPasswords(user: user, accepted: accepted)
-        return true
-    }
-
-    /// Reloads the configuration on SIGHUP, dumps the server's state on SIGQUIT, and ignores the other
-    /// signals. Runbooks send SIGQUIT to inspect a server, because a JVM then prints a thread dump and
-    /// keeps running.
-    func answer(_ signals: UnixSignalsSequence, _ logger: Logger) async {
-        for await signal in signals {
-            if signal == .sighup {
-                reloads.continuation.yield(("SIGHUP", { _ in }))
-                continue
-            }
-            guard signal == .sigquit else {
-                logger.info("ignoring a signal", metadata: ["signal": "\(signal)"])
-                continue
-            }
-            let report = server.withLock { $0 }?.report
-            logger.notice("SIGQUIT: dumping the server's state and continuing")
-            writeToStandardError(report ?? "the server is not running yet\n")
-        }
-    }
-}
-
 private struct ServerService {
     let configuration: ServerConfiguration
     let reloader: Reloader
-    let agent: PodAgent?
+    let agent: (any ServerAgent)?
     let logger: Logger
     let running: RunningServer
     let started: @Sendable (String) -> Void
@@ -125,7 +63,7 @@ private struct ServerService {
         defer { listener.cancel() }
         let pod = Task {
             guard let agent else { return }
-            await agent.run(beside: running) { logger.notice("\($0)") }
+            await agent.accompany(running) { logger.notice("\($0)") }
             if running.stopRequests == 0 { stop() }
         }
         defer { pod.cancel() }
@@ -168,7 +106,7 @@ private struct ServerService {
         await server.stop()
     }
 
-    private static func readiness(of agent: PodAgent) -> @Sendable () -> PodReadiness {
+    private static func readiness(of agent: any ServerAgent) -> @Sendable () -> PodReadiness {
         { PodReadiness(agent: agent.json, unblocksRollout: agent.unblocksRollout) }
     }
 

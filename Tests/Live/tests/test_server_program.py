@@ -1,0 +1,84 @@
+"""`aviary-server`, which the README builds first, behaves as `aviary server` does."""
+
+import resource
+import shlex
+import signal
+import subprocess
+import unittest
+
+import harness
+from harness import admin
+from harness.marks import needs_kazoo, only_aviary
+from harness.tls import KEYS, SecureServer
+
+PROGRAM = harness.BIN / "aviary-server"
+
+
+def run(*words):
+    return subprocess.run(words, capture_output=True, text=True, timeout=60, check=False)
+
+
+@only_aviary
+class Serving(unittest.TestCase):
+    def setUp(self):
+        self.http = admin.Admin(harness.free_port())
+        self.server = SecureServer((*admin.ADMIN_SETTINGS, f"admin.serverPort={self.http.port}"),
+                                   template=f"{shlex.quote(str(PROGRAM))} {{cfg}}")
+        self.addCleanup(self.server.stop)
+        self.server.start()
+
+    def kazoo(self):
+        from kazoo.client import KazooClient
+        client = KazooClient(self.server.secure_hosts, use_ssl=True, ca=str(KEYS / "ca.pem"),
+                             certfile=str(KEYS / "client.pem"), keyfile=str(KEYS / "client.pem"))
+        client.start()
+        self.addCleanup(client.stop)
+        return client
+
+    @needs_kazoo
+    def test_it_serves_kazoo_with_tls_and_keeps_its_data_over_a_restart(self):
+        client = self.kazoo()
+        client.create("/greeting", b"hello")
+        client.stop()
+
+        self.assertEqual(0, self.server.terminate())
+        self.server.start()
+        self.assertEqual(b"hello", self.kazoo().get("/greeting")[0])
+
+    def test_it_reloads_on_sighup(self):
+        with self.server.configuration.open("a") as file:
+            file.write("minimumLogLevel=debug\n")
+        self.server.process.send_signal(signal.SIGHUP)
+        harness.wait_until(lambda: "level=debug" in self.server.log_text(), what="that the server reloads")
+
+    def test_it_shows_its_console(self):
+        for path, kind in (("/", "text/html"), ("/console/app.js", "javascript")):
+            status, headers, _ = self.http.ask(path)
+            self.assertEqual(200, status, path)
+            self.assertIn(kind, headers["Content-Type"])
+
+    def test_it_reports_a_crash(self):
+        resource.prlimit(self.server.process.pid, resource.RLIMIT_CORE, (0, 0))
+        self.server.process.send_signal(signal.SIGSEGV)
+        self.assertEqual(-signal.SIGSEGV, self.server.process.wait(60))
+        self.assertRegex(self.server.log_text(), r"(?s)aviary crashed: SIGSEGV.*build id: .*#0 ")
+
+
+@only_aviary
+class Arguments(unittest.TestCase):
+    def both(self, *words):
+        return run(PROGRAM, *words), run(harness.BIN / "aviary", "server", *words)
+
+    def test_the_statuses_and_messages_are_those_of_aviary_server(self):
+        cases = {("--version",): 0, ("--keys",): 0, ("--prot", "1"): 2, ("--port", "x"): 2, ("/no/such/zoo.cfg",): 2}
+        for words, status in cases.items():
+            with self.subTest(words):
+                own, other = self.both(*words)
+                self.assertEqual((status, status), (own.returncode, other.returncode))
+                self.assertEqual(other.stdout, own.stdout)
+                self.assertEqual(other.stderr.splitlines()[:1], own.stderr.splitlines()[:1])
+
+    def test_the_help_lists_the_same_arguments(self):
+        own, other = (done.stdout.partition("ARGUMENTS:")[2] for done in self.both("--help"))
+        self.assertIn("--data-dir", own)
+        self.assertEqual(other, own)
