@@ -192,7 +192,8 @@ let package = Package(
             dependencies: ["AviarySystem", "AviaryTLS", nioCore, logging],
             swiftSettings: strict + unoptimized + testable),
         .target(
-            name: "AviaryLoad", dependencies: ["AviaryCore"], swiftSettings: strict + testable),
+            name: "AviaryLoad", dependencies: ["AviaryCore"],
+            swiftSettings: strict + unoptimized + testable),
         .target(
             name: "AviaryDoctor", dependencies: ["AviaryLoad", "AviaryText"],
             swiftSettings: strict + unoptimized + testable),
