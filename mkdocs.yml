@@ -135,3 +135,7 @@ nav:
       - repository/Tests/Pitfalls.md
       - repository/CONTRIBUTING.md
       - repository/STYLE.md
+      - repository/Scripts/README.md
+      - repository/Tests/README.md
+      - repository/Tests/Live/README.md
+      - repository/Packaging/README.md

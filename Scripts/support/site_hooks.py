@@ -13,7 +13,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 # The pages outside docs/ that the site includes. They keep their paths, below this folder.
 INCLUDED_FOLDER = "repository/"
 INCLUDED_PATTERNS = ("*.md", "Benchmarks/*.md", "Examples/*.md", "Examples/[A-Z]*/**/*.md", "Sources/*/*.docc/*.md",
-                     "Tests/Pitfalls.md")
+                     "Packaging/*.md", "Scripts/*.md", "Tests/*.md", "Tests/Live/*.md")
 INCLUDED = {str(path.relative_to(ROOT)) for pattern in INCLUDED_PATTERNS for path in ROOT.glob(pattern)}
 # These only lead from old addresses to other pages.
 UNSEARCHED = ("performance.md", "conformance/pitfalls.md")
