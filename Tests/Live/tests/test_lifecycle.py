@@ -117,9 +117,9 @@ class Lifecycle(LifecycleCase):
         self.assert_as_installed()
 
     def replace(self):
-        place = ("security.md", "Replace or remove a server")
+        place = ("operate.md", "A machine with another name")
         new = self.follow(self.workstation.run(manual.inline(*place, "aviary init")), commands=False)
-        (replace, revoke), _ = manual.blocks(*place)
+        ((replace, revoke),) = manual.blocks(*place)
         self.workstation.run(replace)
         self.replaced = old = self.hosts[1]
         self.set_members({*self.hosts, *new} - {old})
@@ -239,7 +239,7 @@ class Lifecycle(LifecycleCase):
         self.assert_as_installed()
 
     def shrink(self):
-        _, (apply, revoke) = manual.blocks("security.md", "Replace or remove a server")
+        ((apply, revoke),) = manual.blocks("security.md", "Replace or remove a server")
         self.workstation.run(apply)
         staying = self.follow(self.workstation.run(revoke))
         self.assertEqual(3, len(staying))

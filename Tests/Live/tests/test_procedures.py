@@ -11,7 +11,8 @@ from harness.installed import ADMIN, DATA, LOG, InstalledCase
 from harness.marks import only_in_full
 
 APP = "--client-dir orders/clients/app"
-REPLACE = ("security.md", "Replace or remove a server")
+REPLACE = ("operate.md", "A machine with another name")
+SHRINK = ("security.md", "Replace or remove a server")
 RESTORE = ("backup.md", "Restore a server or an ensemble")
 
 
@@ -44,7 +45,8 @@ class Procedures(InstalledCase):
 
     def test_repeated_or_misordered_membership_changes_are_refused_or_harmless(self):
         run = self.workstation.run
-        (replace, revoke), (shrink, revoke_others) = manual.blocks(*REPLACE)
+        ((replace, revoke),) = manual.blocks(*REPLACE)
+        ((shrink, revoke_others),) = manual.blocks(*SHRINK)
         ((_, grow),) = manual.blocks("security.md", "Add a server or client")
         printed = run(grow)
         self.refused(self.workstation, grow)
@@ -124,7 +126,8 @@ class Procedures(InstalledCase):
     @only_in_full
     def test_a_change_to_unreachable_members_is_refused(self):
         """Each refusal first waits for the server to start."""
-        (replace, _), (shrink, _) = manual.blocks(*REPLACE)
+        ((replace, _),) = manual.blocks(*REPLACE)
+        ((shrink, _),) = manual.blocks(*SHRINK)
         self.workstation.run(manual.inline(*REPLACE, "aviary init"))
         for command in (replace, shrink):
             self.assertIn("cannot be reached", self.refused(self.workstation, command))
