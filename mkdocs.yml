@@ -45,6 +45,7 @@ nav:
       - failover.md
       - placement.md
       - threat-model.md
+      - concepts/glossary.md
   - Operating:
       - operate.md
       - sizing.md
