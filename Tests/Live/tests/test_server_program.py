@@ -1,9 +1,11 @@
 """`aviary-server`, which the README builds first, behaves as `aviary server` does."""
 
+import pathlib
 import resource
 import shlex
 import signal
 import subprocess
+import tempfile
 import unittest
 
 import harness
@@ -14,8 +16,8 @@ from harness.tls import KEYS, SecureServer
 PROGRAM = harness.BIN / "aviary-server"
 
 
-def run(*words):
-    return subprocess.run(words, capture_output=True, text=True, timeout=60, check=False)
+def run(*words, cwd=None):
+    return subprocess.run(words, cwd=cwd, capture_output=True, text=True, timeout=60, check=False)
 
 
 @only_aviary
@@ -82,3 +84,16 @@ class Arguments(unittest.TestCase):
         own, other = (done.stdout.partition("ARGUMENTS:")[2] for done in self.both("--help"))
         self.assertIn("--data-dir", own)
         self.assertEqual(other, own)
+
+    def test_a_command_of_aviary_is_refused_with_the_way_to_get_it(self):
+        for words in (("shell",), ("config", "check", "zoo.cfg")):
+            done = run(PROGRAM, *words)
+            self.assertEqual(2, done.returncode)
+            self.assertIn("Scripts/build", done.stderr)
+
+    def test_a_configuration_with_such_a_name_is_read(self):
+        with tempfile.TemporaryDirectory() as folder:
+            pathlib.Path(folder, "config").write_text("dataDir=data\nclientPort=none\n")
+            done = run(PROGRAM, "config", cwd=folder)
+        self.assertIn("clientPort", done.stderr)
+        self.assertNotIn("Scripts/build", done.stderr)
