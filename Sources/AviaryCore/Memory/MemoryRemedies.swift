@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// Chooses the remedies for a shortage of memory, the mildest first. docs/sizing.md lists them.
+/// Chooses the remedies for a shortage of memory, the mildest first. Decision 0038 lists them.
 package struct MemoryRemedies: Sendable {
     /// What closing a connection would free.
     struct Holder: Sendable {

@@ -1,4 +1,4 @@
-/// The parts of a memory limit at which a member acts, in bytes. docs/sizing.md lists the steps.
+/// The parts of a memory limit at which a member acts, in bytes. Decision 0038 lists the steps.
 struct MemoryThresholds: Hashable, Sendable {
     let limit: Int
 
