@@ -11,7 +11,6 @@ struct EthernetLink {
     /// The EtherType, and an ARP header for IPv4 up to the last byte of the operation.
     private static let arp: [UInt8] = [8, 6, 0, 1, 8, 0, 6, 4, 0]
     private static let maximumUnresolvedPackets = 64
-    private static let maximumFragmentedDatagrams = 1024
 
     /// On an uplink, the only address for which the agent answers.
     private let gateway: String?
@@ -20,7 +19,7 @@ struct EthernetLink {
     private let transmit: ([UInt8]) -> Void
     private var machineMAC: [UInt8]?
     private var unresolved: [[UInt8]] = []
-    private var fragmented: [[UInt8]: Packet] = [:]
+    private var fragments = FragmentTable()
 
     init(gateway: String? = nil, machine: String? = nil, transmit: @escaping ([UInt8]) -> Void) {
         self.gateway = gateway
@@ -42,18 +41,7 @@ struct EthernetLink {
         }
         let packet = try IPv4Packet(frame[Self.headerBytes...])
         learn(frame[6..<12])
-        switch packet.kind {
-        case .error(let quoted): return (quoted.reply, packet)
-        case .plain(let flow):
-            if packet.hasMoreFragments {
-                if fragmented.count >= Self.maximumFragmentedDatagrams { fragmented = [:] }
-                fragmented[packet.datagramID] = flow
-            }
-            return (flow, packet)
-        case .laterFragment:
-            guard let flow = fragmented[packet.datagramID] else { throw .unrelated }
-            return (flow, packet)
-        }
+        return (try fragments.flow(of: packet), packet)
     }
 
     mutating func send(_ packet: [UInt8]) {
