@@ -1,6 +1,7 @@
 import AviaryClient
 import AviaryRecipes
 import MidoNetStorage
+import Shared
 
 extension Agent {
     private static let maximumWaitingPerLease = 64
@@ -9,7 +10,7 @@ extension Agent {
     ///
     /// - Parameter payload: nil for a simulated packet.
     func send(_ packet: Packet, _ payload: IPv4Packet? = nil, from port: Port.ID) {
-        guard isWorking(port) else { return }
+        guard isWorking(port) || VTEPPort.network(of: port) != nil else { return }
         let key = PortPacket(packet: packet, port: port)
         if let flow = flows[key] {
             forward(key, payload, by: flow)
@@ -123,6 +124,9 @@ extension Agent {
                     connections[flow.origin]?.translation(of: flow.origin) == flow.received.tracked
                 {
                     transmit(packet, at: flow.received.port)
+                } else if NetworkAddress(argument: peer) == nil {
+                    // A VXLAN header without its flag also begins with a zero.
+                    drops[.malformed, default: 0] += 1
                 } else {
                     tunnel.send(.tunnelKeyMissing(key), to: peer)
                 }

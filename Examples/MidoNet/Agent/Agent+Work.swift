@@ -11,6 +11,9 @@ extension Agent {
         case announcement(Port.ID)
         case arpRequest(String, Device)
         case flood(Broadcast, Network.ID)
+        case fromVTEP(VXLANDatagram)
+        /// A packet for a machine behind one of a network's VTEPs.
+        case toVTEP(IPv4Packet, Network.ID)
     }
 
     /// A background task, of which one runs at a time.
@@ -18,6 +21,9 @@ extension Agent {
         case fetch(Tag)
         case announce(Port.ID)
         case lease(PortPacket)
+        /// Stores the MAC address of a machine behind a VTEP.
+        case learn(Neighbour)
+        case askVTEPs(Neighbour)
     }
 
     /// Beyond these limits packets are dropped, as in any switch.
@@ -27,6 +33,11 @@ extension Agent {
     func perform(_ work: Work, natPort: Int? = nil) {
         // Without a connection, the cached topology may be out of date.
         guard zk?.state.isConnected == true else { return postpone(work, until: nil) }
+        performOnCachedData(work, natPort: natPort)
+    }
+
+    /// For work that established flows need, since those go on without a connection to the ensemble.
+    func performOnCachedData(_ work: Work, natPort: Int? = nil) {
         do throws(Obstacle) {
             switch work {
             case .packet(let key, let payload): try process(key, payload, natPort: natPort)
@@ -36,6 +47,8 @@ extension Agent {
                 for peer in try known.need(.allTunnels, Set<String>.self) {
                     tunnel.send(.broadcast(broadcast, network), to: peer)
                 }
+            case .fromVTEP(let datagram): try receive(datagram)
+            case .toVTEP(let packet, let network): try transmit(packet, toVTEPOn: network)
             }
         } catch {
             switch error {
@@ -69,7 +82,7 @@ extension Agent {
         }
     }
 
-    private func postpone(_ work: Work, until tag: Tag?) {
+    func postpone(_ work: Work, until tag: Tag?) {
         if waiting[tag, default: []].count < Self.maximumWaitingPerTag {
             waiting[tag, default: []].append(work)
         }

@@ -89,6 +89,10 @@ actor Agent {
     var drops: [DropReason: Int] = [:]
     var health: [Pool.ID: [Port.ID: Bool]] = [:]
 
+    // See Agent+VTEPs.
+    let vxlanDatagrams: AsyncStream<VXLANDatagram>
+    var vtepFragments: [Network.ID: FragmentTable] = [:]
+
     // See Agent+FlowState.
     var unsaved: [PortPacket: Connection] = [:]
     var failedSaves = 0
@@ -108,7 +112,13 @@ actor Agent {
         settings: Settings = Settings(),
         report: @escaping @Sendable (String) -> Void = { _ in }
     ) throws {
-        tunnel = try Tunnel(on: settings.listen, codec: Frame.codec)
+        let vxlan = AsyncStream.makeStream(
+            of: VXLANDatagram.self, bufferingPolicy: .bufferingOldest(Self.maximumQueuedDatagrams))
+        vxlanDatagrams = vxlan.stream
+        tunnel = try Tunnel(on: settings.listen, codec: Frame.codec) { bytes, sender in
+            guard settings.usesTAPDevices else { return }
+            vxlan.continuation.yield(VXLANDatagram(bytes: bytes, sender: sender.ipv4Text))
+        }
         let published = settings.tunnelAddress ?? "\(tunnel.address)"
         if let address = NetworkAddress(argument: published), address.port == 0 {
             tunnelAddress = "\(address.with(port: tunnel.address.port))"
@@ -174,6 +184,7 @@ actor Agent {
             if settings.usesTAPDevices {
                 group.addTask { try await self.followLinks() }
                 group.addTask { await self.receiveFrames() }
+                group.addTask { await self.receiveFromVTEPs() }
             }
             group.addTask { try await self.saveConnections(to: flowStores[0]) }
             group.addTask { try await self.sendHeartbeats() }

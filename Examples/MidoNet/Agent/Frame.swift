@@ -32,8 +32,11 @@ enum Frame: Codable, Hashable, Sendable {
         bytes += packet
         return bytes
     } decode: { bytes in
-        guard bytes.first == 0 else { return try Codec.json.decode(bytes) }
-        guard bytes.count >= 10, case let start = 10 + Int(bytes[9]), start <= bytes.count else {
+        if bytes.first == UInt8(ascii: "{") { return try Codec.json.decode(bytes) }
+        // VXLAN frames arrive on the same socket, and are refused here.
+        guard bytes.first == 0, bytes.count >= 10, case let start = 10 + Int(bytes[9]),
+            start <= bytes.count
+        else {
             throw DropReason.malformed
         }
         return .ip(

@@ -23,10 +23,13 @@ struct Simulation {
     var steps: [(text: String, tag: Tag)]?
     var findings = Findings()
 
-    /// - Returns: the packet's connection, and the port at which it leaves, with its host.
-    mutating func run(_ sent: PortPacket) throws(Obstacle) -> (
-        connection: Connection, egress: Port.ID, host: Host.ID, tunnel: String
-    ) {
+    /// A packet's connection, and the port at which it leaves, with its host.
+    typealias Outcome = (connection: Connection, egress: Port.ID, host: Host.ID, tunnel: String)
+
+    mutating func run(_ sent: PortPacket) throws(Obstacle) -> Outcome {
+        if let network = VTEPPort.network(of: sent.port) {
+            return try run(sent, fromVTEPOn: network)
+        }
         let ingress: Port = try need(.port(sent.port))
         note("enters at port \(ingress.id)", .port(ingress.id))
         var network: Network?
@@ -52,15 +55,15 @@ struct Simulation {
             }
             packet.destination.address = try balance(floating ?? packet.destination.address, router)
         }
+        if let network, try isBehindVTEP(packet.destination.address, on: network) {
+            return try run(sent, from: ingress, toVTEPOn: network.id)
+        }
         let egress: Port = try need(
             .port(findEgress(to: packet.destination.address, from: network, router)))
         let proposed = Connection(
             sent: sent.tracked, received: PortPacket(packet: packet, port: egress.id).tracked)
-        try filter(established ?? proposed, uplink: router?.uplink)
-        let isActive: Bool = try need(.isActive(egress.id))
-        guard isActive, let host = egress.host else {
-            throw .dropped(reason: "port \(egress.id) is down", icmp: .hostUnreachable)
-        }
+        try filter(established ?? proposed, exempt: router?.uplink)
+        let host = try activeHost(of: egress)
         let tunnel: String = try need(.tunnel(host))
         let connection: Connection
         if let established {
@@ -75,6 +78,14 @@ struct Simulation {
         if host != ingress.host { note("is tunnelled to \(tunnel)", .tunnel(host)) }
         if let router, network == nil || egress.network == nil { try findUplinkTunnels(of: router) }
         return (connection, egress.id, host, tunnel)
+    }
+
+    mutating func activeHost(of port: Port) throws(Obstacle) -> Host.ID {
+        let isActive: Bool = try need(.isActive(port.id))
+        guard isActive, let host = port.host else {
+            throw .dropped(reason: "port \(port.id) is down", icmp: .hostUnreachable)
+        }
+        return host
     }
 
     mutating func need<Value>(_ tag: Tag, _: Value.Type = Value.self) throws(Obstacle)
@@ -164,12 +175,14 @@ struct Simulation {
 
     /// Judges a connection by its first packet, even when a reply is simulated. So return flows need no
     /// rule, and a new rule applies to both directions of an established connection.
-    private mutating func filter(_ connection: Connection, uplink: Port.ID?) throws(Obstacle) {
+    ///
+    /// - Parameter exempt: the port without a firewall: the router's uplink, or that of the VTEPs.
+    mutating func filter(_ connection: Connection, exempt: Port.ID?) throws(Obstacle) {
         let (sent, received) = (connection.sent, connection.received)
-        if sent.port != uplink {
+        if sent.port != exempt {
             _ = try isAllowedByRule(sent, .outbound, remote: sent.packet.destination)
         }
-        guard received.port != uplink,
+        guard received.port != exempt,
             try !isAllowedByRule(received, .inbound, remote: received.packet.source)
         else { return }
         if !Packet.servicePorts.contains(received.packet.destination.port) {

@@ -23,6 +23,11 @@ enum Tag: Hashable, Sendable, CustomStringConvertible {
     case arp(String, Device)
     case routes(Router.ID)
     case natBlocks(Router.ID, address: String)
+    /// The real VTEPs of all networks.
+    case vtepTunnels
+    case hasRealVTEP(Network.ID)
+    /// The addresses that the API has given to ports and load balancers.
+    case reservedAddresses(Network.ID)
 
     var description: String {
         switch self {
@@ -44,6 +49,9 @@ enum Tag: Hashable, Sendable, CustomStringConvertible {
         case .arp(let address, _): "the ARP entry for \(address)"
         case .routes(let id): "the routing table of \(id)"
         case .natBlocks(_, let address): "the NAT lease of \(address)"
+        case .vtepTunnels: "the list of VTEPs"
+        case .hasRealVTEP(let id): "the VTEPs of \(id)"
+        case .reservedAddresses(let id): "the list of addresses on \(id)"
         }
     }
 }

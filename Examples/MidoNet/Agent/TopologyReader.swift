@@ -63,7 +63,26 @@ struct TopologyReader: Sendable {
             try await relay(tag, state.updates(.status, of: "PoolMember", id)) {
                 $0.values.first ?? ""
             }
+        case .vtepTunnels: try await relay(tag, store.updates(ofAll: VTEPTunnel.self)) { $0 }
+        case .hasRealVTEP(let id):
+            try await relay(tag, store.updates(ofAll: VTEPTunnel.self)) { tunnels in
+                tunnels.contains { $0.network == id }
+            }
+        case .reservedAddresses(let id): try await readReservedAddresses(on: id)
         default: try await readTable(tag)
+        }
+    }
+
+    /// Goes by the nodes' names, so that the address of an unreadable port does not count as free.
+    private func readReservedAddresses(on network: Network.ID) async throws {
+        let folder = store.root / Reservation.typeName
+        let suffix = Reservation.id(of: "", in: network)
+        try await TreeCache.withCache(zk, of: folder, extent: .children) { cache in
+            try await relay(.reservedAddresses(network), cache.updates) { _ in
+                let paths = cache.children(of: folder).map(\.path) + cache.unreadable
+                let ids = paths.map(\.lastComponent).filter { $0.hasSuffix(suffix) }
+                return Set(ids.map { String($0.dropLast(suffix.count)) })
+            }
         }
     }
 

@@ -105,6 +105,8 @@ struct Trace: APICommand {
         case .arpTable(let device): root.arpTable(of: device)
         case .arp(let address, let device): try await entry(address, in: root.arpTable(of: device))
         case .routes(let id): root.routingTable(of: id)
+        case .vtepTunnels, .hasRealVTEP: store.root / VTEPTunnel.typeName
+        case .reservedAddresses: store.root / Reservation.typeName
         case .natBlocks(let router, let address): root / "nat" / router / address
         }
     }

@@ -91,6 +91,11 @@ extension Agent {
             ports[port]?.daemonLink?.send(packet.bytes)
             return
         }
+        try admit(packet, of: flow, at: port)
+    }
+
+    /// Applies the datapath's own limits to a packet, and passes it to its flow.
+    func admit(_ packet: IPv4Packet, of flow: Packet, at port: Port.ID) throws(DropReason) {
         let key = PortPacket(packet: flow, port: port)
         if case .error = packet.kind, connections[key] == nil { throw .unrelated }
         if flows.count >= Self.maximumFlows, connections[key] == nil { throw .overloaded }
@@ -109,6 +114,12 @@ extension Agent {
     }
 
     func transmit(_ packet: [UInt8]?, at port: Port.ID) {
-        if let packet, isWorking(port) { interfaces[port]?.link.send(packet) }
+        guard let packet else { return }
+        if isWorking(port) {
+            interfaces[port]?.link.send(packet)
+        } else if let network = VTEPPort.network(of: port), let valid = try? IPv4Packet(packet[...])
+        {
+            performOnCachedData(.toVTEP(valid, network))
+        }
     }
 }

@@ -11,6 +11,10 @@ enum DropReason: String, Error, CaseIterable {
     /// Above the MTU. The agent does not fragment packets.
     case oversized
     case overloaded = "over the flow limit"
+    case unknownSwitch = "coming from an unknown switch"
+    case wrongVNI = "having another VNI"
+    /// From a machine behind a VTEP that uses a port's address, or one outside the subnet.
+    case spoofed
 }
 
 /// The bytes of a real packet, whose headers have been validated.
@@ -53,6 +57,8 @@ struct IPv4Packet: Hashable, Sendable {
         }
     }
 
+    var sourceAddress: String { bytes.address(at: 12) }
+    var destinationAddress: String { bytes.address(at: 16) }
     var forbidsFragmentation: Bool { bytes[6] & 0x40 != 0 }
     var hasMoreFragments: Bool { bytes[6] & 0x20 != 0 }
     /// Equal for all fragments of a datagram.

@@ -49,10 +49,7 @@ public struct Subnet: Codable, Hashable, Sendable, LosslessStringConvertible {
 
     public func contains(_ other: String) -> Bool { UInt32(ipv4: other).map(contains) ?? false }
 
-    public var description: String {
-        [24, 16, 8, 0].map { (shift: UInt32) in String(address >> shift & 255) }.joined(
-            separator: ".") + "/\(length)"
-    }
+    public var description: String { "\(address.ipv4Text)/\(length)" }
 }
 
 extension UInt32 {
@@ -65,5 +62,9 @@ extension UInt32 {
             guard let byte = UInt8(part), String(byte) == part else { return nil }
             self = self << 8 | UInt32(byte)
         }
+    }
+
+    package var ipv4Text: String {
+        "\(self >> 24).\(self >> 16 & 255).\(self >> 8 & 255).\(self & 255)"
     }
 }

@@ -16,7 +16,7 @@ public struct Network: StoredObject, Hashable {
     public var subnet: Subnet
     public var router: String?
     public var ports: [String] = []
-    var vteps: [String]?
+    package var vteps: [String]?
 }
 
 /// Connects one tenant's networks to each other, and to the outside.

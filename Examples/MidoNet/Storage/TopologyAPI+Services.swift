@@ -40,11 +40,19 @@ extension TopologyAPI {
     public func create(_ vtep: VTEP) async throws {
         try TopologyError.check(name: vtep.id)
         try TopologyError.check(address: vtep.managementAddress)
+        let tunnel = try VTEPTunnel(of: vtep)
         try await change { transaction in
             try await transaction.create(vtep)
-            for other in try await ObjectStore.topology(zk, root: root).all(VTEP.self)
-            where other.managementAddress == vtep.managementAddress {
-                throw TopologyError("VTEP \(other.id) has the address \(other.managementAddress)")
+            if let tunnel { try await transaction.create(tunnel) }
+
+            for other in try await ObjectStore.topology(zk, root: root).all(VTEP.self) {
+                if other.managementAddress == vtep.managementAddress {
+                    throw TopologyError(
+                        "VTEP \(other.id) has the address \(other.managementAddress)")
+                }
+                if let vni = tunnel?.vni, other.binding?.vni == vni, other.network != vtep.network {
+                    throw TopologyError("VTEP \(other.id) has the VNI \(vni) on another network")
+                }
             }
         }
     }
@@ -86,6 +94,10 @@ extension TopologyAPI {
     }
 
     public func deleteVTEP(_ id: String) async throws {
-        try await change { try await $0.delete(VTEP.self, id) }
+        try await change { transaction in
+            let isReal = try await transaction.get(VTEP.self, id).binding != nil
+            if isReal { try await transaction.delete(VTEPTunnel.self, id) }
+            try await transaction.delete(VTEP.self, id)
+        }
     }
 }

@@ -6,15 +6,6 @@ import Testing
 @testable import MidoNetStorage
 
 struct DatapathTests {
-    private struct Seeded: RandomNumberGenerator {
-        var state: UInt64
-
-        mutating func next() -> UInt64 {
-            state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-            return state ^ state >> 32
-        }
-    }
-
     private static let transports: [Packet.Transport] = [.tcp, .udp, .icmp]
 
     /// A packet with checksums that are computed from scratch.
