@@ -45,16 +45,26 @@ struct CreateVTEPZone: APICommand {
 
 struct CreateVTEP: APICommand {
     static let configuration = CommandConfiguration(
-        commandName: "create-vtep", abstract: "Attach a simulated hardware switch to a network.")
+        commandName: "create-vtep", abstract: "Attach a hardware switch to a network.",
+        discussion: "Without --port and --vni, the switch is simulated.")
 
     @OptionGroup var client: ClientOptions
     @Argument var name: String
     @Argument(help: "Its management address.") var address: String
     @Argument var zone: String
     @Argument var network: String
+    @Option(help: "The switch's port whose machines join the network.") var port: String?
+    @Option(help: "The network's identifier in VXLAN frames.") var vni: Int?
+
+    func validate() throws {
+        guard (port == nil) == (vni == nil) else {
+            throw ValidationError("a real switch needs both --port and --vni")
+        }
+    }
 
     func run(_ zk: ZooKeeper) async throws {
-        try await TopologyAPI(zk).create(
-            VTEP(id: name, managementAddress: address, zone: zone, network: network))
+        var vtep = VTEP(id: name, managementAddress: address, zone: zone, network: network)
+        if let port, let vni { vtep.binding = VTEP.Binding(physicalPort: port, vni: vni) }
+        try await TopologyAPI(zk).create(vtep)
     }
 }

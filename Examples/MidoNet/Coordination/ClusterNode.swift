@@ -31,10 +31,14 @@ struct ClusterNode {
             FloodingProxyPlacement(zk: zk, node: name, root: root, report: report).run,
             ContainerScheduler(zk: zk, node: name, root: root, report: report).run,
             {
-                try await VTEPController(zk: zk, node: name, root: root).run { vtep, _ in
+                try await VTEPController(zk: zk, node: name, root: root).run { vtep, grant in
                     report("\(name) starts the controller of VTEP \(vtep.id)")
                     defer { report("\(name) stops the controller of VTEP \(vtep.id)") }
-                    try await simulate(vtep, zk)
+                    guard let binding = vtep.binding else { return try await simulate(vtep, zk) }
+                    try await SwitchReconciler(
+                        zk: zk, root: root, vtep: vtep, binding: binding, grant: grant,
+                        report: { report("\(name): VTEP \(vtep.id): \($0)") }
+                    ).run()
                 }
             })
     }

@@ -92,6 +92,13 @@ struct ClusterView {
         state(.floodingProxy, of: VTEPZone.typeName, zone)
     }
 
+    /// The flooding proxy of a VTEP's zone, as its agent has registered it.
+    func proxyHost(of vtep: VTEP) -> Host? {
+        guard let zone = vtep.zone, let id = proxy(of: zone)?.text.prefix(while: { $0 != "#" })
+        else { return nil }
+        return all(Host.self).first { $0.id == id }
+    }
+
     /// What the host says that has the container.
     func status(of container: ServiceContainer) -> ContainerStatus? {
         let node = state(

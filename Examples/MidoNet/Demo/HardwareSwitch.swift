@@ -14,10 +14,7 @@ struct HardwareSwitch {
     /// - Returns: whether the packet has left this host; nil if the VTEP has no proxy.
     @discardableResult
     func broadcast(_ packet: Packet) -> Bool? {
-        guard let zone = vtep.zone, let network = vtep.network,
-            let proxy = view.proxy(of: zone)?.text.prefix(while: { $0 != "#" }),
-            let host = view.all(Host.self).first(where: { $0.id == proxy })
-        else { return nil }
+        guard let network = vtep.network, let host = view.proxyHost(of: vtep) else { return nil }
         return tunnel.send(.flood(packet, network), to: host.tunnelAddress)
     }
 }

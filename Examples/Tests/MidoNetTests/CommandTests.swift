@@ -86,6 +86,31 @@ struct CommandTests {
         }
     }
 
+    @Test func `a real VTEP needs a port, and a VNI that no other network has`() async throws {
+        try await Lab.withLab { lab in
+            try await lab.store.register(host: "h", tunnelAddress: "127.0.0.1:1")
+            let commands: [(String, Int32)] = [
+                ("create-vtep-zone z h", 0), ("create-network n 10.0.1.0/24", 0),
+                ("create-vtep v 192.0.2.1 z n --port p", 64),
+                ("create-vtep v 192.0.2.1 z n --vni 1", 64),
+                ("create-vtep v 192.0.2.1 z n --port p --vni 0", 1),
+                ("create-vtep v 192.0.2.1 z n --port p --vni 16777216", 1),
+                ("create-vtep v 192.0.2.1 z n --port p --vni 16777215", 0),
+                ("create-vtep w 192.0.2.2 z net --port p --vni 16777215", 1),
+                ("create-vtep w 192.0.2.2 z n --port xe-0/0/1 --vni 16777215", 0),
+                ("create-vtep x 192.0.2.3 z net --port p --vni 1", 0), ("delete vtep v", 0),
+            ]
+            for (command, code) in commands {
+                let words = command.split(separator: " ").map(String.init)
+                let run = try await Program.run(
+                    "MidoNet", words + ["--server", lab.server.connectString])
+                #expect(run.code == code, "\(command)")
+            }
+            try await lab.zk.sync()
+            #expect(try await lab.store.all(VTEPTunnel.self).map(\.id) == ["w", "x"])
+        }
+    }
+
     @Test func `trace names the nodes behind each step`() async throws {
         try await Lab.withLab { lab in
             func run(_ words: String...) async throws -> (code: Int32, output: String) {

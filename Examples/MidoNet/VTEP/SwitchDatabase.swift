@@ -1,0 +1,69 @@
+import Datapath
+import Glibc
+import MidoNetStorage
+
+/// A switch's `hardware_vtep` database, reached through `vtep-ctl`. Methods throw `DatapathError`.
+struct SwitchDatabase {
+    /// One command of `vtep-ctl`, with its options and arguments.
+    typealias Command = [String]
+
+    /// In the column `other_config` of the table `Global`.
+    static let tokenKey = "midonet-token"
+    private static let tcpPort = 6640
+    private static let timeoutSeconds = 5
+    private static let tokenDigits = 16
+
+    let managementAddress: String
+
+    /// The database compares tokens as text, so all have the same length.
+    static func text(ofToken token: Int64) -> String {
+        let digits = String(token, radix: 16)
+        return String(repeating: "0", count: tokenDigits - digits.count) + digits
+    }
+
+    func read() async throws -> SwitchSnapshot {
+        try SwitchSnapshot(await run(SwitchSnapshot.queries))
+    }
+
+    /// Runs the commands as one transaction, unless the switch has seen a higher token.
+    func write(_ commands: [Command], token: Int64) async throws {
+        _ = try await run(Self.fence(token) + commands)
+    }
+
+    /// `wait-until` looks only at the copy in `vtep-ctl`. Because of `get`, the database itself refuses
+    /// the transaction unless the column still equals that copy. `vtep-ctl` then starts again with a
+    /// new copy, and waits in vain until its timeout.
+    private static func fence(_ token: Int64) -> [Command] {
+        let value = "\"\(text(ofToken: token))\""
+        return [
+            ["get", "Global", ".", "other_config"],
+            // An absent key satisfies no comparison. `add` leaves a key that exists as it is.
+            ["add", "Global", ".", "other_config", "\(tokenKey)=\(value)"],
+            ["wait-until", "Global", ".", "other_config:\(tokenKey)<=\(value)"],
+            ["set", "Global", ".", "other_config:\(tokenKey)=\(value)"],
+        ]
+    }
+
+    private func run(_ commands: [Command]) async throws -> String {
+        guard UInt32(ipv4: managementAddress) != nil else {
+            throw DatapathError(
+                description: "\(managementAddress.debugDescription) is not an IPv4 address")
+        }
+        let server = "tcp:\(managementAddress):\(Self.tcpPort)"
+        let options = [
+            "--db=\(server)", "--timeout=\(Self.timeoutSeconds)", "--format=json", "--verbose=off",
+        ]
+
+        let arguments = options + commands.flatMap { ["--"] + $0 }
+        let (end, output) = try await Subprocess.run("vtep-ctl", arguments)
+        switch end {
+        case .exited(status: 0): return output
+        case .exited:
+            throw DatapathError(description: output.split(separator: "\n").joined(separator: "; "))
+        case .killed(signal: SIGALRM):
+            throw DatapathError(description: "\(server): timed out after \(Self.timeoutSeconds) s")
+        case .killed(let signal):
+            throw DatapathError(description: "vtep-ctl has ended with signal \(signal)")
+        }
+    }
+}

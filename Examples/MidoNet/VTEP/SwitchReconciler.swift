@@ -1,0 +1,108 @@
+import AviaryClient
+import AviaryRecipes
+import Datapath
+import MidoNetStorage
+
+/// Keeps a real switch in line with the topology, and publishes its addresses to the agents.
+///
+/// Each round begins by reading the switch, so a successor or a restarted switch needs no history.
+struct SwitchReconciler {
+    private static let period = Duration.seconds(1)
+    /// Keeps the node small. Agents send the frames for any further address to all VTEPs of the network.
+    private static let maximumPublishedMACs = 10_000
+
+    let zk: ZooKeeper
+    let root: Path
+    let vtep: VTEP
+    let binding: VTEP.Binding
+    let grant: Grant
+    let report: @Sendable (String) -> Void
+
+    private var database: SwitchDatabase {
+        SwitchDatabase(managementAddress: vtep.managementAddress)
+    }
+
+    /// Runs until the task is cancelled or the claim is lost, and outlives failures of the switch.
+    func run() async throws {
+        try await ClusterView.withView(zk, root: root) { view in
+            var reported: String?
+            while true {
+                let failure = try await reconcile(view)
+                if failure != reported {
+                    report(
+                        failure.map { "\($0); trying again" } ?? "the switch is up to date again")
+                }
+                reported = failure
+                try await Task.sleep(for: Self.period)
+            }
+        }
+    }
+
+    /// - Returns: why the switch is not up to date; nil if it is.
+    private func reconcile(_ view: ClusterView) async throws -> String? {
+        let stored = view.nodes(of: VTEPTunnel.self).first { $0.object.id == vtep.id }
+        guard let stored else { return nil }
+
+        var tunnel = stored.object
+        do {
+            let snapshot = try await database.read()
+            let (configuration, unreachableHosts) = configuration(in: view)
+            let macs = snapshot.learnedMACs(on: configuration.logicalSwitch).sorted()
+            tunnel.macs = Set(macs.prefix(Self.maximumPublishedMACs))
+            tunnel.address = try snapshot.tunnelAddress(ofPortNamed: binding.physicalPort)
+
+            try await write(configuration.changes(from: snapshot), after: snapshot)
+            tunnel.failure = unreachableHosts.min().map {
+                "the agent of \($0) must listen on port \(VXLANFrame.udpPort) of an IPv4 address"
+            }
+        } catch let error as DatapathError {
+            tunnel.failure = error.description
+        }
+
+        if tunnel != stored.object {
+            let text = String(decoding: try Codec<VTEPTunnel>.json.encode(tunnel), as: UTF8.self)
+            try await zk.replace(stored.node, with: text, at: stored.node.path, while: grant)
+        }
+        return tunnel.failure
+    }
+
+    /// A new controller writes even without a change: only its token keeps its predecessor out.
+    private func write(_ changes: [SwitchDatabase.Command], after snapshot: SwitchSnapshot)
+        async throws
+    {
+        let token = SwitchDatabase.text(ofToken: grant.token)
+        if changes.isEmpty, snapshot.token == token { return }
+
+        try grant.check()
+        do {
+            try await database.write(changes, token: grant.token)
+        } catch let error as DatapathError {
+            guard let other = snapshot.token, other > token else { throw error }
+            throw DatapathError(
+                description:
+                    "the switch refuses the token \(token), because it has \(other.debugDescription)"
+            )
+        }
+    }
+
+    /// - Returns: also the hosts that are left out, because the switch cannot send to their agents.
+    private func configuration(in view: ClusterView) -> (SwitchConfiguration, Set<Host.ID>) {
+        var unreachable: Set<Host.ID> = []
+        func address(of host: Host) -> String? {
+            if let endpoint = Endpoint(host.tunnelAddress), endpoint.port == VXLANFrame.udpPort {
+                return endpoint.address
+            }
+            unreachable.insert(host.id)
+            return nil
+        }
+
+        var configuration = SwitchConfiguration(binding: binding)
+        configuration.proxyAddress = view.proxyHost(of: vtep).flatMap(address)
+        let hosts = view.all(Host.self)
+        for port in view.all(Port.self) where port.network == vtep.network {
+            configuration.hostAddresses[port.mac] = hosts.first { $0.id == port.host }.flatMap(
+                address)
+        }
+        return (configuration, unreachable)
+    }
+}
