@@ -62,6 +62,7 @@ DEBIAN_PACKAGES = {
     "libjetty9-java": "/usr/share/java/jetty9-server.jar",
     "libkrb5-dev": "krb5-config",
     "openssl": "openssl",
+    "openvswitch-vtep": "vtep-ctl",
     "procps": "pgrep",
     "prometheus": "promtool",
     "redis-server": "redis-server",

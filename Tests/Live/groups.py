@@ -54,7 +54,8 @@ NOT_IN_CI = """administrators.Rebinding administrators.Sites.test_image administ
     releases.RecordingsOf100Rc1 releases.ReleasedEnsemble.test_every_member_of_1_0_0_rc_*
     memory_shortage.Shortage.test_a_standby_* memory_shortage.Shortage.test_uploaders_pay_*
     memory_shortage.Shortage.test_connections_that_* disk.FullDisk.test_room_is_made_*
-    disk.FullDisk.test_nothing_goes_early_* disk.FullDisk.test_a_failed_snapshot_* site release_comparison.Sites"""
+    disk.FullDisk.test_nothing_goes_early_* disk.FullDisk.test_a_failed_snapshot_* site release_comparison.Sites
+    midonet_vtep"""
 
 MARKERS = {
     **dict.fromkeys(GROUPS, "a group of live tests"),
