@@ -1,7 +1,7 @@
 """Runs `aviary simulate` on a range of seeds, on all processors, and reports every violation.
 
-The exit status is 1 if a seed violates a check, unless docs/simulation.md lists that seed with that check as a missed
-time limit. It is also 1 if the simulator does not finish a seed.
+The exit status is 1 if a seed violates a check, unless Tests/missed-time-limits.md lists that seed with that check.
+It is also 1 if the simulator does not finish a seed.
 """
 
 import argparse
@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 import harness
 
-PAGE = harness.ROOT / "docs/simulation.md"
+PAGE = harness.ROOT / "Tests/missed-time-limits.md"
 BATCH_SEEDS = 250
 
 
