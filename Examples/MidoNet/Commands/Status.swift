@@ -34,9 +34,8 @@ struct Status: APICommand {
                 lines.append(Display.row("controller", vtep.id, owner ?? "none"))
             }
             for tunnel in view.all(VTEPTunnel.self) {
-                let state = "VNI \(tunnel.vni), MAC addresses learned: \(tunnel.macs.count)"
-                lines.append(Display.row("switch", tunnel.id, tunnel.address ?? "unknown", state))
-                if let failure = tunnel.failure { lines.append("  warning: \(failure)") }
+                let claim = view.state(.vxgwManager, of: VTEP.typeName, tunnel.id)
+                lines += SwitchStatus(tunnel: tunnel, claimToken: claim?.stat.czxid.rawValue).lines
             }
             lines.append(Display.row("queued tasks", "", "", "\(view.all(NeutronTask.self).count)"))
             for skipped in view.all(Importer.Progress.self).flatMap({ $0.skipped ?? [] }) {

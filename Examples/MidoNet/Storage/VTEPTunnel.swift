@@ -14,6 +14,8 @@ package struct VTEPTunnel: StoredObject, Hashable {
     package var macs: Set<String> = []
     /// Why the controller cannot bring the switch up to date.
     package var failure: String?
+    /// The fencing token of the controller that has filled this in; nil until its first attempt ends.
+    package var controllerToken: Int64?
 
     /// Nil for a simulated switch.
     ///

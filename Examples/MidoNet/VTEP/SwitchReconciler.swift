@@ -44,6 +44,7 @@ struct SwitchReconciler {
         guard let stored else { return nil }
 
         var tunnel = stored.object
+        tunnel.controllerToken = grant.token
         do {
             let snapshot = try await database.read()
             let (configuration, unreachableHosts) = configuration(in: view)

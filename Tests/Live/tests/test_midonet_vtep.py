@@ -189,6 +189,11 @@ class Failures(SwitchCase):
         self.sh("lab api delete vtep rack")
         self.resumes(f"lab api create-vtep rack {SWITCH} racks front --port t-metal --vni 16777215", "db")
 
+        for host in {"h1", "h2", "h3"} - {controller}:
+            self.sh(f"lab stop node {host}")
+        self.eventually("lab api status | grep -A 1 '^switch.*state unknown' | grep 'start a cluster node'")
+        self.await_ping("db")
+
 
 class Fence(SwitchCase):
     def token(self):
