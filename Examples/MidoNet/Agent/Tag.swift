@@ -23,7 +23,7 @@ enum Tag: Hashable, Sendable, CustomStringConvertible {
     case arp(String, Device)
     case routes(Router.ID)
     case natBlocks(Router.ID, address: String)
-    /// The real VTEPs of all networks.
+    /// The real VTEPs of all networks, except those that share a tunnel address.
     case vtepTunnels
     case hasRealVTEP(Network.ID)
     /// The addresses that the API has given to ports and load balancers.

@@ -63,7 +63,10 @@ struct TopologyReader: Sendable {
             try await relay(tag, state.updates(.status, of: "PoolMember", id)) {
                 $0.values.first ?? ""
             }
-        case .vtepTunnels: try await relay(tag, store.updates(ofAll: VTEPTunnel.self)) { $0 }
+        case .vtepTunnels:
+            try await relay(tag, store.updates(ofAll: VTEPTunnel.self)) { tunnels in
+                tunnels.filter { $0.rivals(among: tunnels).isEmpty }
+            }
         case .hasRealVTEP(let id):
             try await relay(tag, store.updates(ofAll: VTEPTunnel.self)) { tunnels in
                 tunnels.contains { $0.network == id }

@@ -33,9 +33,14 @@ struct Status: APICommand {
                 let owner = view.state(.vxgwManager, of: VTEP.typeName, vtep.id)?.text
                 lines.append(Display.row("controller", vtep.id, owner ?? "none"))
             }
-            for tunnel in view.all(VTEPTunnel.self) {
+            let tunnels = view.all(VTEPTunnel.self)
+            for tunnel in tunnels {
                 let claim = view.state(.vxgwManager, of: VTEP.typeName, tunnel.id)
-                lines += SwitchStatus(tunnel: tunnel, claimToken: claim?.stat.czxid.rawValue).lines
+                lines +=
+                    SwitchStatus(
+                        tunnel: tunnel, claimToken: claim?.stat.czxid.rawValue,
+                        rivals: tunnel.rivals(among: tunnels)
+                    ).lines
             }
             lines.append(Display.row("queued tasks", "", "", "\(view.all(NeutronTask.self).count)"))
             for skipped in view.all(Importer.Progress.self).flatMap({ $0.skipped ?? [] }) {

@@ -8,7 +8,7 @@ package struct VTEPTunnel: StoredObject, Hashable {
     package let id: VTEP.ID
     package let network: Network.ID
     package let vni: Int
-    /// The switch's end of the tunnel; nil until a controller has read it.
+    /// The switch's end of the tunnel; nil until a controller has programmed the switch.
     package var address: String?
     /// The MAC addresses that the switch has learned on its own ports.
     package var macs: Set<String> = []
@@ -33,5 +33,11 @@ package struct VTEPTunnel: StoredObject, Hashable {
         id = vtep.id
         self.network = network
         vni = binding.vni
+    }
+
+    /// The other VTEPs with this tunnel address. Only the address identifies a switch, so agents use no
+    /// VTEP that has a rival: its frames could come from, or go to, another tenant's switch.
+    package func rivals(among tunnels: [VTEPTunnel]) -> [VTEP.ID] {
+        tunnels.filter { $0.id != id && address != nil && $0.address == address }.map(\.id).sorted()
     }
 }

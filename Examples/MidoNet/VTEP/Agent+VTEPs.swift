@@ -16,8 +16,9 @@ extension Agent {
 
     func receive(_ datagram: VXLANDatagram) throws(Obstacle) {
         let vteps: [VTEPTunnel] = try known.need(.vtepTunnels)
-        let candidates = vteps.filter { $0.address == datagram.sender }
-        guard !candidates.isEmpty else { return drop(as: .unknownSwitch) }
+        guard let vtep = vteps.first(where: { $0.address == datagram.sender }) else {
+            return drop(as: .unknownSwitch)
+        }
 
         let frame: VXLANFrame
         do {
@@ -25,9 +26,7 @@ extension Agent {
         } catch {
             return drop(as: error)
         }
-        guard let vtep = candidates.first(where: { $0.vni == frame.vni }) else {
-            return drop(as: .wrongVNI)
-        }
+        guard frame.vni == vtep.vni else { return drop(as: .wrongVNI) }
         try receive(frame, from: vtep)
     }
 

@@ -50,9 +50,11 @@ struct SwitchReconciler {
             let (configuration, unreachableHosts) = configuration(in: view)
             let macs = snapshot.learnedMACs(on: configuration.logicalSwitch).sorted()
             tunnel.macs = Set(macs.prefix(Self.maximumPublishedMACs))
-            tunnel.address = try snapshot.tunnelAddress(ofPortNamed: binding.physicalPort)
+            let address = try snapshot.tunnelAddress(ofPortNamed: binding.physicalPort)
 
             try await write(configuration.changes(from: snapshot), after: snapshot)
+            // Until that write, a former tenant's port may still be bound to this VNI.
+            tunnel.address = address
             tunnel.failure = unreachableHosts.min().map {
                 "the agent of \($0) must listen on port \(VXLANFrame.udpPort) of an IPv4 address"
             }

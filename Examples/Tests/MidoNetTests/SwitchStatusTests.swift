@@ -16,8 +16,11 @@ struct SwitchStatusTests {
         return tunnel
     }
 
-    private func status(of tunnel: VTEPTunnel, claimToken: Int64? = 7) -> String {
-        SwitchStatus(tunnel: tunnel, claimToken: claimToken).lines.joined(separator: "\n")
+    private func status(of tunnel: VTEPTunnel, claimToken: Int64? = 7, rivals: [VTEP.ID] = [])
+        -> String
+    {
+        SwitchStatus(tunnel: tunnel, claimToken: claimToken, rivals: rivals).lines.joined(
+            separator: "\n")
     }
 
     @Test func `the present controller's report is shown`() throws {
@@ -35,5 +38,14 @@ struct SwitchStatusTests {
         let unknown = "VNI 5, state unknown\n  warning: "
         #expect(status(of: tunnel, claimToken: nil).contains(unknown + "no controller"))
         #expect(status(of: tunnel, claimToken: 8).contains(unknown + "the controller has not"))
+    }
+
+    @Test func `only VTEPs with the same tunnel address are rivals, and get a warning`() throws {
+        let tunnels = try [
+            tunnel("a"), tunnel("b"), tunnel("c", at: "10.9.0.11"), tunnel("d", at: nil),
+            tunnel("e", at: nil),
+        ]
+        #expect(tunnels.map { $0.rivals(among: tunnels) } == [["b"], ["a"], [], [], []])
+        #expect(status(of: tunnels[0], rivals: ["b"]).contains("warning: VTEP b has the same"))
     }
 }

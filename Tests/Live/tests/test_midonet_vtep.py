@@ -12,6 +12,7 @@ from harness.midonet_lab import LabCase
 SWITCH, METAL = "10.9.0.10", "10.0.0.50"
 MACHINES = {"app": "10.0.0.2", "db": "10.0.0.3"}
 VTEP_CTL = "vtep-ctl --timeout=30"
+SECOND = f"{VTEP_CTL} --db=tcp:127.0.0.1:6640"
 REMOTE_MACS = f"{VTEP_CTL} list-remote-macs midonet-5000"
 TOKEN = "Global . other_config:midonet-token"
 
@@ -93,13 +94,39 @@ class Packets(SwitchCase):
         self.eventually(f"lab on db ping -n -c 1 -w 1 {METAL} | grep 'Packet filtered'")
         self.assertEqual("db", self.curl("metal", "10.0.0.3"))
 
-    def test_a_second_switch_gets_broadcasts_but_not_the_frames_for_a_learned_address(self):
-        # Its database is enough, at the lab's own address.
-        self.sh("cd /run/lab; ovsdb-tool create second.db /usr/share/openvswitch/vtep.ovsschema")
+    def start_second_switch(self, tunnel_address):
+        """Its database is enough, at the lab's own address."""
+        self.sh("cd /run/lab; rm -f second.db; ovsdb-tool create second.db /usr/share/openvswitch/vtep.ovsschema")
         self.sh("ovsdb-server second.db --remote=ptcp:6640 2> second.log & second=$!")
-        self.addCleanup(self.sh, "kill $second; lab api delete vtep second")
-        self.eventually("vtep-ctl --db=tcp:127.0.0.1:6640 add-ps second -- add-port second p1"
-                        " -- set Physical_Switch second tunnel_ips=10.9.0.254")
+        self.addCleanup(self.sh, "kill $second; wait $second; lab api delete vtep second")
+        self.eventually(f"{SECOND} add-ps second -- add-port second p1"
+                        f" -- set Physical_Switch second tunnel_ips={tunnel_address}")
+
+    def test_a_tunnel_address_that_two_tenants_switches_have_carries_no_frames(self):
+        self.start_second_switch(SWITCH)
+        self.sh(f"{SECOND} set {TOKEN}=f")
+        self.sh("lab api create-vtep second 10.9.0.254 racks back --port p1 --vni 5001")
+        # A switch that could not be programmed has no tunnel address yet.
+        self.eventually("lab api status | grep -A 1 '^switch *second *unknown' | grep 'refuses the token'")
+        self.await_ping("app")
+
+        self.sh(f"{SECOND} remove Global . other_config midonet-token")
+        self.eventually("lab api status | grep 'warning: VTEP second has the same tunnel address'")
+        self.eventually("! lab on metal ping -n -c 1 -w 1 10.0.0.2")
+        wire = self.capture("rack", "v-uplink", "-Q in udp port 4789")
+        # An ARP request for web1, with the other tenant's VNI.
+        frame = ("08000000 00138900 ffffffffffff 020000000060 0806 0001080006040001"
+                 " 020000000060 0a00013c 000000000000 0a000102")
+        self.python("rack", f"socket(type=SOCK_DGRAM).sendto(bytes.fromhex('{frame}'), ('10.9.0.1', 4789))")
+        self.attempt("lab on web1 ping -n -c 1 -w 2 10.0.1.61")
+
+        self.sh(f"{SECOND} set Physical_Switch second tunnel_ips=10.9.0.254")
+        self.await_ping("app")
+        self.eventually(f"grep 'vni 5000' {wire}")
+        self.assertNotIn("vni 5001", self.sh(f"cat {wire}"))
+
+    def test_a_second_switch_gets_broadcasts_but_not_the_frames_for_a_learned_address(self):
+        self.start_second_switch("10.9.0.254")
         self.sh("lab api create-vtep second 10.9.0.254 racks front --port p1 --vni 5001")
         wire = self.capture("h1", "eth0", "udp port 4789 and dst 10.9.0.254")
 
