@@ -15,6 +15,8 @@ struct SwitchDatabase {
 
     let managementAddress: String
 
+    private var server: String { "tcp:\(managementAddress):\(Self.tcpPort)" }
+
     /// The database compares tokens as text, so all have the same length.
     static func text(ofToken token: Int64) -> String {
         let digits = String(token, radix: 16)
@@ -23,6 +25,17 @@ struct SwitchDatabase {
 
     func read() async throws -> SwitchSnapshot {
         try SwitchSnapshot(await run(SwitchSnapshot.queries))
+    }
+
+    /// Throws if the switch would refuse a write, which would show that only by its timeout.
+    func check(token: Int64, against stored: String?) throws {
+        let own = Self.text(ofToken: token)
+        guard let stored, own.utf8.lexicographicallyPrecedes(stored.utf8) else { return }
+        throw DatapathError(
+            description:
+                "the switch refuses the token \(own), because it has \(stored.debugDescription); "
+                + "make sure that no other cloud or VTEP controls this switch, and only then run "
+                + "'vtep-ctl --db=\(server) remove Global . other_config \(Self.tokenKey)'")
     }
 
     /// Runs the commands as one transaction, unless the switch has seen a higher token.
@@ -49,7 +62,6 @@ struct SwitchDatabase {
             throw DatapathError(
                 description: "\(managementAddress.debugDescription) is not an IPv4 address")
         }
-        let server = "tcp:\(managementAddress):\(Self.tcpPort)"
         let options = [
             "--db=\(server)", "--timeout=\(Self.timeoutSeconds)", "--format=json", "--verbose=off",
         ]

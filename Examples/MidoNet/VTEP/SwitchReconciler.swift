@@ -73,19 +73,12 @@ struct SwitchReconciler {
     private func write(_ changes: [SwitchDatabase.Command], after snapshot: SwitchSnapshot)
         async throws
     {
-        let token = SwitchDatabase.text(ofToken: grant.token)
-        if changes.isEmpty, snapshot.token == token { return }
+        if changes.isEmpty, snapshot.token == SwitchDatabase.text(ofToken: grant.token) { return }
 
+        // First, so that a former controller gives no advice about its successor's token.
         try grant.check()
-        do {
-            try await database.write(changes, token: grant.token)
-        } catch let error as DatapathError {
-            guard let other = snapshot.token, other > token else { throw error }
-            throw DatapathError(
-                description:
-                    "the switch refuses the token \(token), because it has \(other.debugDescription)"
-            )
-        }
+        try database.check(token: grant.token, against: snapshot.token)
+        try await database.write(changes, token: grant.token)
     }
 
     /// - Returns: also the hosts that are left out, because the switch cannot send to their agents.

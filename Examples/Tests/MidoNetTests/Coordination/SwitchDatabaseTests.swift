@@ -1,0 +1,22 @@
+import Datapath
+import Testing
+
+@testable import MidoNet
+
+struct SwitchDatabaseTests {
+    private let database = SwitchDatabase(managementAddress: "127.0.0.1")
+
+    @Test(arguments: [nil, "0000000000000029", "000000000000002a"])
+    func `a stored token that is not higher is accepted`(stored: String?) throws {
+        try database.check(token: 0x2a, against: stored)
+    }
+
+    @Test(arguments: ["000000000000002b", "999999999999999"])
+    func `a higher token is reported without a write, with the remedy`(stored: String) {
+        let error = #expect(throws: DatapathError.self) {
+            try database.check(token: 0x2a, against: stored)
+        }
+        let remedy = "only then run 'vtep-ctl --db=tcp:127.0.0.1:6640 remove Global"
+        #expect(error?.description.contains(remedy) == true)
+    }
+}
