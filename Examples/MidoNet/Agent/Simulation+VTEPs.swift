@@ -3,9 +3,9 @@ import MidoNetStorage
 /// Packets between a network's ports and the machines behind its real VTEPs. They are only bridged: a
 /// switch has tunnels to the hosts of that network's ports, and to no others.
 extension Simulation {
-    /// Any address of the subnet that the API has not given away may be a machine's.
+    /// Any assignable address of the subnet that the API has not given away may be a machine's.
     mutating func isBehindVTEP(_ address: String, on network: Network) throws(Obstacle) -> Bool {
-        guard network.vteps != nil, network.subnet.contains(address),
+        guard network.vteps != nil, network.subnet.isAssignable(address),
             !isDenied(.hasRealVTEP(network.id)), try need(.hasRealVTEP(network.id), Bool.self)
         else { return false }
 

@@ -13,7 +13,7 @@ enum DropReason: String, Error, CaseIterable {
     case overloaded = "over the flow limit"
     case unknownSwitch = "coming from an unknown switch"
     case wrongVNI = "having another VNI"
-    /// From a machine behind a VTEP that uses a port's address, or one outside the subnet.
+    /// From a machine behind a VTEP that uses a port's address, or one that no machine may have.
     case spoofed
 }
 

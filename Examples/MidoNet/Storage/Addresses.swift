@@ -49,6 +49,12 @@ public struct Subnet: Codable, Hashable, Sendable, LosslessStringConvertible {
 
     public func contains(_ other: String) -> Bool { UInt32(ipv4: other).map(contains) ?? false }
 
+    /// Whether a machine may have the address. A /31 has no network or broadcast address (RFC 3021).
+    package func isAssignable(_ other: String) -> Bool {
+        guard let number = UInt32(ipv4: other), contains(number) else { return false }
+        return length >= 31 || ![0, UInt32.max >> length].contains(number - address)
+    }
+
     public var description: String { "\(address.ipv4Text)/\(length)" }
 }
 

@@ -91,13 +91,13 @@ public struct TopologyError: Error, CustomStringConvertible {
     }
 
     static func check(address: String, in subnet: Subnet = .all) throws {
-        guard let number = UInt32(ipv4: address) else {
+        guard UInt32(ipv4: address) != nil else {
             throw TopologyError("\(address.debugDescription) is not an IPv4 address")
         }
         guard subnet.contains(address) else {
             throw TopologyError("\(address) is not in \(subnet)")
         }
-        if subnet.length < 31, [0, UInt32.max >> subnet.length].contains(number - subnet.address) {
+        guard subnet.isAssignable(address) else {
             throw TopologyError("\(address) is a network or broadcast address")
         }
     }

@@ -41,7 +41,7 @@ extension Agent {
             if !isEcho { drop(as: .spoofed) }
             return
         }
-        if network.subnet.contains(source) {
+        if network.subnet.isAssignable(source) {
             try learn(frame.source, of: Neighbour(source, on: network.id))
         } else if !frame.isARPProbe {
             return drop(as: .spoofed)

@@ -69,4 +69,15 @@ struct VXLANTests {
         }
         #expect((500...4500).contains(accepted))
     }
+
+    @Test(arguments: [
+        ("10.0.0.0/24", 1...254), ("10.0.0.4/30", 5...6), ("10.0.0.4/31", 4...5),
+        ("10.0.0.4/32", 4...4),
+    ])
+    func `a machine may have neither the network nor the broadcast address`(
+        prefix: String, expected: ClosedRange<Int>
+    ) throws {
+        let subnet = try #require(Subnet(prefix))
+        #expect((0...256).filter { subnet.isAssignable("10.0.0.\($0)") } == Array(expected))
+    }
 }

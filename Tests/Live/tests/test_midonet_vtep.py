@@ -157,7 +157,7 @@ class Packets(SwitchCase):
             self.python(namespace, f"for _ in range({count}): socket(type=SOCK_DGRAM)"
                                    f".sendto(bytes.fromhex('{frame}')[:{length}], ('10.9.0.1', 4789))")
 
-        expected = {"unknown switch": 3, "another VNI": 4, "malformed": 5, "spoofed": 6}
+        expected = {"unknown switch": 3, "another VNI": 4, "malformed": 5, "spoofed": 8}
         before = {reason: self.drops(reason) for reason in expected}
         replies = self.capture("metal", "eth0", "-Q in arp dst 10.0.0.60 or arp dst 10.0.0.3 or arp dst 10.0.1.3")
         send("h3", 3)
@@ -166,6 +166,8 @@ class Packets(SwitchCase):
         send("rack", 3, length=49)
         send("rack", 3, sender="0a000003")
         send("rack", 3, sender="0a000103")
+        send("rack", 1, sender="0a000000")
+        send("rack", 1, sender="0a0000ff")
         wait(lambda: expected == {reason: self.drops(reason) - before[reason] for reason in expected}, "the counts")
         self.assertNotIn("10.0.0.2 is-at", self.sh(f"cat {replies}"))
 
