@@ -14,6 +14,7 @@ struct SwitchDatabase {
     private static let tokenDigits = 16
 
     let managementAddress: String
+    var program = "vtep-ctl"
 
     private var server: String { "tcp:\(managementAddress):\(Self.tcpPort)" }
 
@@ -67,15 +68,32 @@ struct SwitchDatabase {
         ]
 
         let arguments = options + commands.flatMap { ["--"] + $0 }
-        let (end, output) = try await Subprocess.run("vtep-ctl", arguments)
+        let result: (end: Subprocess.End, output: String)
+        do {
+            result = try await Subprocess.run(program, arguments)
+        } catch let error as DatapathError {
+            throw DatapathError(
+                description: "\(error); each cluster node needs the package openvswitch-vtep")
+        }
+        if let failure = failure(result.end, output: result.output) {
+            throw DatapathError(description: failure)
+        }
+        return result.output
+    }
+
+    /// Explains how `vtep-ctl` has ended; nil if it has succeeded.
+    func failure(_ end: Subprocess.End, output: String) -> String? {
+        let advice = "check that the switch is up, and that its database listens at that address"
+        let message = output.split(separator: "\n").joined(separator: "; ")
         switch end {
-        case .exited(status: 0): return output
-        case .exited:
-            throw DatapathError(description: output.split(separator: "\n").joined(separator: "; "))
+        case .exited(status: 0): return nil
+        case .exited where message.contains("database connection failed"):
+            // The parentheses are for a reason, which `vtep-ctl` does not always have.
+            return "\(message.replacing(" ()", with: "")); \(advice)"
+        case .exited: return message
         case .killed(signal: SIGALRM):
-            throw DatapathError(description: "\(server): timed out after \(Self.timeoutSeconds) s")
-        case .killed(let signal):
-            throw DatapathError(description: "vtep-ctl has ended with signal \(signal)")
+            return "\(server): timed out after \(Self.timeoutSeconds) s; \(advice)"
+        case .killed(let signal): return "vtep-ctl has ended with signal \(signal)"
         }
     }
 }

@@ -25,6 +25,8 @@ struct SwitchSnapshot {
 
     static let queries: [SwitchDatabase.Command] = Table.allCases.map { ["list", $0.rawValue] }
 
+    private static let maximumListedPorts = 10
+
     private var tables: [Table: [OVSDBTable.Row]] = [:]
 
     /// - Parameter output: that of ``queries``, with a line for each table.
@@ -54,7 +56,9 @@ struct SwitchSnapshot {
         guard let port = ports.first, ports.count == 1 else {
             let amount = ports.isEmpty ? "no port" : "several ports"
             throw DatapathError(
-                description: "the switch has \(amount) named \(name.debugDescription)")
+                description:
+                    "the switch has \(amount) named \(name.debugDescription); its ports: \(portList)"
+            )
         }
         return port
     }
@@ -95,6 +99,13 @@ struct SwitchSnapshot {
                 uuid: row.uuid, mac: row["MAC"].text,
                 hostAddresses: addresses[row[column].text] ?? [])
         }
+    }
+
+    private var portList: String {
+        let names = self[.physicalPorts].map { $0["name"].text.debugDescription }.sorted()
+        let listed = names.prefix(Self.maximumListedPorts).joined(separator: ", ")
+        let omitted = names.count - Self.maximumListedPorts
+        return names.isEmpty ? "none" : listed + (omitted > 0 ? " and \(omitted) more" : "")
     }
 
     private func rows(of table: Table, on name: String) -> [OVSDBTable.Row] {

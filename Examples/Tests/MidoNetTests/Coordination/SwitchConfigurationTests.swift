@@ -30,6 +30,15 @@ struct SwitchConfigurationTests {
         }
     }
 
+    private func snapshot(replacing table: SwitchSnapshot.Table, headings: String, rows: [String])
+        throws -> SwitchSnapshot
+    {
+        let line = #"{"data":[\#(rows.joined(separator: ","))],"headings":[\#(headings)]}"#
+        let lines = zip(SwitchSnapshot.Table.allCases, Self.tables.split(separator: "\n"))
+            .map { $0 == table ? line : String($1) }
+        return try SwitchSnapshot(lines.joined(separator: "\n"))
+    }
+
     @Test func `a switch that is up to date needs no command`() throws {
         #expect(try changes() == [])
         let snapshot = try SwitchSnapshot(Self.tables)
@@ -62,5 +71,14 @@ struct SwitchConfigurationTests {
         var hosts = ["02:00:00:00:00:01": "10.9.0.1"]
         for number in 0..<limit + excess { hosts["\(number)"] = "10.9.0.2" }
         #expect(try changes(hosts: hosts).count == limit)
+    }
+
+    @Test(arguments: [(0, "its ports: none"), (10, "\"p8\", \"p9\""), (11, "\"p8\" and 1 more")])
+    func `an unknown port is reported with up to ten others`(count: Int, ending: String) throws {
+        let snapshot = try snapshot(
+            replacing: .physicalPorts, headings: #""name""#,
+            rows: (0..<count).map { #"["p\#($0)"]"# })
+        let error = #expect(throws: DatapathError.self) { try snapshot.physicalPort(named: "x") }
+        #expect(error?.description.hasSuffix(ending) == true)
     }
 }

@@ -19,4 +19,19 @@ struct SwitchDatabaseTests {
         let remedy = "only then run 'vtep-ctl --db=tcp:127.0.0.1:6640 remove Global"
         #expect(error?.description.contains(remedy) == true)
     }
+
+    @Test(arguments: [(" ()", ""), (" (Connection refused)", " (Connection refused)")])
+    func `a failed connection gets a next step, and keeps any reason`(reason: String, kept: String)
+    {
+        let message = "vtep-ctl: tcp:127.0.0.1:6640: database connection failed"
+        let failure = database.failure(.exited(status: 1), output: message + reason + "\n")
+        #expect(failure?.hasPrefix("\(message)\(kept); check that the switch is up") == true)
+        #expect(database.failure(.exited(status: 1), output: "no row\n") == "no row")
+    }
+
+    @Test func `a missing program is reported with its package`() async {
+        let database = SwitchDatabase(managementAddress: "127.0.0.1", program: "/missing/vtep-ctl")
+        let error = await #expect(throws: DatapathError.self) { _ = try await database.read() }
+        #expect(error?.description.hasSuffix("the package openvswitch-vtep") == true)
+    }
 }
