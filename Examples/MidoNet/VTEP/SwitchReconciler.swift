@@ -8,8 +8,6 @@ import MidoNetStorage
 /// Each round begins by reading the switch, so a successor or a restarted switch needs no history.
 struct SwitchReconciler {
     private static let period = Duration.seconds(1)
-    /// Keeps the node small. Agents send the frames for any further address to all VTEPs of the network.
-    private static let maximumPublishedMACs = 10_000
 
     let zk: ZooKeeper
     let root: Path
@@ -48,8 +46,7 @@ struct SwitchReconciler {
         do {
             let snapshot = try await database.read()
             let (configuration, unreachableHosts) = configuration(in: view)
-            let macs = snapshot.learnedMACs(on: configuration.logicalSwitch).sorted()
-            tunnel.macs = Set(macs.prefix(Self.maximumPublishedMACs))
+            tunnel.macs = snapshot.learnedMACs(on: configuration.logicalSwitch)
             let address = try snapshot.tunnelAddress(ofPortNamed: binding.physicalPort)
 
             try await write(configuration.changes(from: snapshot), after: snapshot)

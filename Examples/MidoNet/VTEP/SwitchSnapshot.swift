@@ -25,6 +25,8 @@ struct SwitchSnapshot {
 
     static let queries: [SwitchDatabase.Command] = Table.allCases.map { ["list", $0.rawValue] }
 
+    /// Keeps the VTEP's node small. Agents send the frames for any further address to all VTEPs of the network.
+    private static let maximumLearnedMACs = 10_000
     private static let maximumListedPorts = 10
 
     private var tables: [Table: [OVSDBTable.Row]] = [:]
@@ -77,11 +79,13 @@ struct SwitchSnapshot {
         self[.logicalSwitches].first { $0["name"].text == name }
     }
 
-    /// The addresses that the switch has learned on its own ports, in their canonical form.
-    func learnedMACs(on logicalSwitch: String) -> [String] {
-        rows(of: .localMACs, on: logicalSwitch).compactMap {
+    /// The addresses that the switch has learned on its own ports, in their canonical form. Of too many,
+    /// the lowest are kept, so that the order of the rows causes no write.
+    func learnedMACs(on logicalSwitch: String) -> Set<String> {
+        let macs = rows(of: .localMACs, on: logicalSwitch).compactMap {
             MACAddress($0["MAC"].text)?.description
         }
+        return Set(macs.sorted().prefix(Self.maximumLearnedMACs))
     }
 
     /// - Parameter table: either table of remote addresses.

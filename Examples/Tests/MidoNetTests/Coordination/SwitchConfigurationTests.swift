@@ -81,4 +81,16 @@ struct SwitchConfigurationTests {
         let error = #expect(throws: DatapathError.self) { try snapshot.physicalPort(named: "x") }
         #expect(error?.description.hasSuffix(ending) == true)
     }
+
+    @Test(arguments: [10_000, 10_001])
+    func `only the lowest 10,000 MAC addresses are published`(count: Int) throws {
+        let macs = (0..<count).map {
+            MACAddress(in: [2, 0, 0, 0, UInt8($0 >> 8), UInt8($0 & 0xff)], at: 0).description
+        }
+        let snapshot = try snapshot(
+            replacing: .localMACs, headings: #""MAC","logical_switch""#,
+            rows: macs.reversed().map { #"["\#($0)",["uuid","S"]]"# })
+        let learned = snapshot.learnedMACs(on: "midonet-5")
+        #expect(learned.symmetricDifference(macs.prefix(10_000)).isEmpty)
+    }
 }
