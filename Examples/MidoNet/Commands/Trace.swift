@@ -6,6 +6,11 @@ import MidoNetStorage
 import Shared
 
 struct Trace: APICommand {
+    private enum Fate {
+        case leaves(at: Port.ID)
+        case dropped(reason: String, icmp: ICMPError.Code? = nil)
+    }
+
     static let configuration = CommandConfiguration(
         abstract: "Show the path of a new connection, with the nodes that decide it.",
         discussion:
@@ -22,19 +27,25 @@ struct Trace: APICommand {
         }
         let packet = Packet(
             source: Endpoint(VirtualMachines.address(at: ingress), 5000), destination: destination)
-        let (simulation, drop) = try await simulate(
+        let (simulation, result) = try await simulate(
             PortPacket(packet: packet, port: port), zk, store)
         for (text, tag) in simulation.steps ?? [] {
             say("\(text)\n    \(try await node(of: tag, simulation, zk, store))")
         }
-        if let icmp = drop?.icmp { say("the sender gets ICMP \(icmp.rawValue)") }
-        say(drop.map { "dropped: \($0.reason)" } ?? "delivered")
-        if drop != nil { throw ExitCode.failure }
+        switch result {
+        case .leaves(let egress) where VTEPPort.network(of: egress) != nil:
+            say("sent to the network's VTEPs; a machine there may or may not have the address")
+        case .leaves: say("delivered")
+        case .dropped(let reason, let icmp):
+            if let icmp { say("the sender gets ICMP \(icmp.rawValue)") }
+            say("dropped: \(reason)")
+            throw ExitCode.failure
+        }
     }
 
-    /// - Returns: the final simulation, and why it dropped the packet.
+    /// - Returns: the final simulation, and the packet's fate.
     private func simulate(_ packet: PortPacket, _ zk: ZooKeeper, _ store: ObjectStore) async throws
-        -> (Simulation, (reason: String, icmp: ICMPError.Code?)?)
+        -> (Simulation, Fate)
     {
         let (values, feed) = AsyncThrowingStream.makeStream(of: (Tag, (any Sendable)?).self)
         let reader = TopologyReader(
@@ -49,10 +60,10 @@ struct Trace: APICommand {
                     known: known, natPort: 0, assumesARPReplies: true, steps: [])
                 do {
                     guard try known.need(.isActive(port), Bool.self) else {
-                        return (simulation, ("port \(port) is down", nil))
+                        return (simulation, .dropped(reason: "port \(port) is down"))
                     }
-                    _ = try simulation.run(packet)
-                    return (simulation, nil)
+                    let egress = try simulation.run(packet).egress
+                    return (simulation, .leaves(at: egress))
                 } catch Obstacle.unknown(let tag) {
                     group.addTask {
                         do {
@@ -67,9 +78,9 @@ struct Trace: APICommand {
                         break
                     }
                 } catch Obstacle.missing(let tag) {
-                    return (simulation, ("\(tag) is missing or unreadable", nil))
+                    return (simulation, .dropped(reason: "\(tag) is missing or unreadable"))
                 } catch Obstacle.dropped(let reason, let icmp) {
-                    return (simulation, (reason, icmp))
+                    return (simulation, .dropped(reason: reason, icmp: icmp))
                 }
             }
         }

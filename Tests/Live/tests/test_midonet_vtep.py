@@ -54,7 +54,8 @@ class Packets(SwitchCase):
             self.assertEqual("metal", self.curl(machine, METAL))
         self.download("metal", "db", MACHINES["db"], [])
         self.eventually("lab api status | grep '^switch *rack *10.9.0.10 *VNI 5000, MAC addresses learned: [1-9]'")
-        self.assertIn("goes to a VTEP", self.sh(f"lab api trace app {METAL}:80"))
+        self.assertRegex(self.sh(f"lab api trace app {METAL}:80"), r"(?s)goes to a VTEP.*\nsent to [^\n]*$")
+        self.assertRegex(self.sh("lab api trace app 10.0.0.3:80"), r"\ndelivered$")
 
     def test_a_virtual_machine_finds_an_address_that_has_never_sent_anything(self):
         self.sh("lab on metal ip address add 10.0.0.51/24 dev eth0")
