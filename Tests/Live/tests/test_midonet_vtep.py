@@ -57,6 +57,11 @@ class Packets(SwitchCase):
         self.assertRegex(self.sh(f"lab api trace app {METAL}:80"), r"(?s)goes to a VTEP.*\nsent to [^\n]*$")
         self.assertRegex(self.sh("lab api trace app 10.0.0.3:80"), r"\ndelivered$")
 
+    def test_the_lab_passes_arguments_on_and_explains_why_the_machine_cannot_migrate(self):
+        self.assertRegex(self.attempt("lab api trace -- -x 10.0.0.3:80")[1], r"\A(?!.*--server).*-x")
+        self.assertIn("plugged into the switch", self.attempt("lab migrate metal h1")[1])
+        self.assertIn("there is no machine", self.attempt("lab migrate wood h1")[1])
+
     def test_a_virtual_machine_finds_an_address_that_has_never_sent_anything(self):
         self.sh("lab on metal ip address add 10.0.0.51/24 dev eth0")
         self.assertEqual("metal", self.curl("db", "10.0.0.51"))
