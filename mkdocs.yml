@@ -139,4 +139,5 @@ nav:
       - repository/Scripts/README.md
       - repository/Tests/README.md
       - repository/Tests/Live/README.md
+      - Seeds that miss a time limit: repository/Tests/missed-time-limits.md
       - repository/Packaging/README.md
