@@ -65,7 +65,8 @@ class LabCase(unittest.TestCase):
 
     def capture(self, namespace, device, options=""):
         """Starts tcpdump, and returns the file with its text."""
-        file = f"/run/lab/capture-{namespace}-{device}"
+        # An earlier test's tcpdump may still be running, and would overwrite a file with the same name.
+        file = self.sh(f"mktemp /run/lab/capture-{namespace}-{device}.XXXXXX")
         self.sh(f"lab on {namespace} tcpdump -Z root -nl -i {device} {options} > {file} 2> {file}.errors &")
         self.eventually(f"grep listening {file}.errors")
         return file
