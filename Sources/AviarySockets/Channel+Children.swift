@@ -14,9 +14,7 @@ extension Channel {
     ///
     /// Call on the channel's event loop. Does nothing if the channel is not backed by a socket.
     package func keepFromChildren() throws {
-        _ = try pipeline.syncOperations.withUnsafeTransportIfAvailable(
-            of: NIOBSDSocket.Handle.self
-        ) { fcntl($0, F_SETFD, FD_CLOEXEC) }
+        _ = try withSocket { fcntl($0, F_SETFD, FD_CLOEXEC) }
     }
 }
 
@@ -32,11 +30,7 @@ extension Channel {
     package var unacknowledgedByteCount: Int {
         var count: CInt = 0
         #if os(Linux)
-            _ = try? pipeline.syncOperations.withUnsafeTransportIfAvailable(
-                of: NIOBSDSocket.Handle.self
-            ) {
-                unsafe ioctl($0, UInt(TIOCOUTQ), &count)
-            }
+            _ = try? withSocket { unsafe ioctl($0, UInt(TIOCOUTQ), &count) }
         #endif
         return Int(count)
     }
@@ -86,9 +80,7 @@ private final class ListenerCloser: ChannelOutboundHandler, Sendable {
     typealias OutboundIn = Never
 
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
-        _ = try? context.pipeline.syncOperations.withUnsafeTransportIfAvailable(
-            of: NIOBSDSocket.Handle.self
-        ) { shutdown($0, CInt(SHUT_RDWR)) }
+        _ = try? context.channel.withSocket { shutdown($0, CInt(SHUT_RDWR)) }
         context.close(mode: mode, promise: promise)
     }
 }

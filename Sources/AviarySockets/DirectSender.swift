@@ -16,11 +16,7 @@ package struct DirectSender {
 
     /// Fails if the channel is not backed by a socket.
     package init?(_ channel: any Channel) {
-        let operations = channel.pipeline.syncOperations
-        guard
-            let socket = try? operations.withUnsafeTransportIfAvailable(
-                of: NIOBSDSocket.Handle.self, { $0 })
-        else { return nil }
+        guard let socket = try? channel.withSocket({ $0 }) else { return nil }
         (self.channel, self.socket) = (channel, socket)
     }
 

@@ -10,14 +10,7 @@ package struct KernelSocket: Sendable {
 
     private let descriptor: NIOBSDSocket.Handle
 
-    /// Fails if the channel is not backed by a socket. Call on its event loop.
-    package init?(_ channel: any Channel) {
-        guard
-            let descriptor = try? channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
-                of: NIOBSDSocket.Handle.self, { $0 })
-        else { return nil }
-        self.descriptor = descriptor
-    }
+    package init(_ descriptor: NIOBSDSocket.Handle) { self.descriptor = descriptor }
 
     /// The memory of both queues, and the size to which the input may grow, in bytes.
     package var memory: (input: Int, output: Int, inputLimit: Int) {

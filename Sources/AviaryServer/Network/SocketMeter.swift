@@ -1,4 +1,5 @@
 import AviaryCore
+import AviarySockets
 import AviarySystem
 package import NIOCore
 
@@ -26,7 +27,7 @@ final class SocketMeter: ChannelDuplexHandler {
     private var inputCharge = 0
 
     init?(_ channel: any Channel, _ driver: ServerDriver) {
-        guard let socket = KernelSocket(channel) else { return nil }
+        guard let socket = try? channel.withSocket({ KernelSocket($0) }) else { return nil }
         (self.channel, self.socket, self.driver) = (channel, socket, driver)
         driver.sockets.withLock { $0.openCount += 1 }
         socket.setInput(isFrozen: true)
