@@ -52,6 +52,16 @@ package enum Files {
         return names.filter { $0 != "." && $0 != ".." }.sorted()
     }
 
+    /// The number of a directory's entries, without `.` and `..`; nil if it cannot be read.
+    package static func entryCount(in directory: String) -> Int? {
+        guard let handle = unsafe opendir(directory) else { return nil }
+        defer { unsafe closedir(handle) }
+
+        var count = 0
+        while unsafe readdir(handle) != nil { count += 1 }
+        return max(0, count - 2)
+    }
+
     /// Reads an entry's name in place, because the entry may be shorter than `dirent` and so must
     /// not be copied.
     static func name(of entry: UnsafeMutablePointer<dirent>) -> String {

@@ -10,7 +10,11 @@ package enum OwnProcess {
 
     /// The number of open file descriptors, excluding the descriptor used for counting.
     package static var openFileCount: Int {
-        Files.names(in: "/proc/self/fd").map { $0.count - 1 } ?? 0
+        let directory = "/proc/self/fd"
+
+        // Since Linux 6.2 the directory's size is the count, which saves a look-up for each entry.
+        if let size = try? Files.status(of: directory).size, size > 0 { return size }
+        return Files.entryCount(in: directory).map { $0 - 1 } ?? 0
     }
 
     private static let openFiles = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
