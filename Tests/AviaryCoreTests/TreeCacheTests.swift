@@ -131,10 +131,10 @@ struct TreeCacheTests {
         let client = harness.client()
         fill("/p", client)
         for _ in 0..<2 { _ = client.children("/p") }
-        // These names are far from both ends.
-        for number in 0..<5 { _ = client.delete("/p/child-\(1070 - number)") }
+        // These names are far from both ends: each search covers two thirds of the listing.
+        for number in 0..<3 { _ = client.delete("/p/child-\(1070 - number)") }
         #expect(harness.core.tree.cacheBytes > 1400)
-        for number in 5..<15 { _ = client.delete("/p/child-\(1070 - number)") }
+        _ = client.delete("/p/child-1067")
         #expect(harness.core.tree.cacheBytes == 0)
     }
 

@@ -11,7 +11,7 @@ struct Listing: Sendable {
     private var searchedBytes = 0
 
     /// Searching a listing this many times costs about as much as building it again.
-    private static let maximumSearches = 8
+    private static let maximumSearches = 2
     /// How many names a search compares for each node that it visits, which is likely a cache miss.
     private static let namesPerSibling = 8
 
