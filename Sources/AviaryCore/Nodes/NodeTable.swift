@@ -7,6 +7,8 @@ struct NodeTable: Sendable {
     private var freeList = FreeList()
     /// Wasteful chunks whose arenas a snapshot shared. Each later write repacks one of them.
     private var postponed: [Int32] = []
+    /// The change in one parent's children that its ancestors have not counted yet.
+    private var uncounted = (parent: NodeID.none, change: Int32(0))
     private(set) var count = 0
     /// The number of slots, including vacant ones.
     private(set) var end = 0
@@ -88,9 +90,30 @@ struct NodeTable: Sendable {
         own(id.chunk).setStat(stat, at: id.slot)
     }
 
-    /// Changes the number of descendants of a node and of all its ancestors.
-    mutating func changeDescendants(from first: NodeID, by change: Int32) {
-        var id = first
+    /// Records an added or removed child. The parent's ancestors count it by the end of the
+    /// transaction, together with the siblings that follow it.
+    ///
+    /// - Parameter first: the new first child.
+    mutating func changeChildren(of parent: NodeID, by change: Int32, first: NodeID) {
+        // Deleting a parent changes another parent's children, so it is counted while it exists.
+        if parent != uncounted.parent { countInAncestors() }
+        uncounted = (parent, uncounted.change + change)
+
+        self[extras: parent].changeChildren(by: change, first: first)
+    }
+
+    /// Completes the work that a transaction's changes share. Until then, `descendantCount` may be
+    /// out of date.
+    @inline(__always)
+    mutating func finishTransaction() {
+        countInAncestors()
+    }
+
+    private mutating func countInAncestors() {
+        let (parent, change) = exchange(&uncounted, with: (.none, 0))
+        if change == 0 { return }
+
+        var id = self[parent].parent
         while id != .none { id = own(id.chunk).changeDescendants(from: id, by: change) }
     }
 
@@ -225,6 +248,7 @@ struct NodeTable: Sendable {
     var wasteBytes: Int { chunks.reduce(0) { $0 + $1.wasteBytes } }
 
     func checkInvariants() {
+        precondition(uncounted.change == 0, "the transaction is finished")
         let listed = Set(postponed)
         for (index, chunk) in chunks.enumerated() {
             chunk.checkInvariants()

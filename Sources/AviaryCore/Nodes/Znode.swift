@@ -41,6 +41,7 @@ struct Znode: Sendable {
 
     @inline(__always) private var extras: NodeExtras { chunk[extras: slot] }
 
+    @inline(__always) var pzxid: Zxid { extras.pzxid }
     @inline(__always) var owner: NodeOwner { extras.owner }
     @inline(__always) var numChildren: Int32 { extras.numChildren }
     @inline(__always) var firstChild: NodeID { extras.firstChild }

@@ -10,14 +10,16 @@ extension WritePreparer {
         guard let parentLength = path.parentLength, !path.containsNull,
             !ReservedPath.isUndeletable(path)
         else { throw .badArguments }
-        guard let parent = state(of: path.extracting(first: parentLength), in: tree) else {
-            throw .noNode
-        }
-        try checkAccess(to: parent, .delete, writing: path, for: requester, in: tree)
-        guard let node = state(of: path, in: tree) else { throw .noNode }
-        try checkVersion(request.version, against: node.stat.version)
-        if node.numChildren > 0 { throw .notEmpty }
-        recordDelete(of: path, parentLength, node, zxid: requester.zxid, in: tree)
+
+        let parentPath = path.extracting(first: parentLength)
+        guard let parent = lookUp(parentPath, in: tree) else { throw .noNode }
+        try checkAccess(to: parent.state, .delete, writing: path, for: requester, in: tree)
+
+        guard let node = lookUp(path, in: tree) else { throw .noNode }
+        try checkVersion(request.version, against: node.state.stat.version)
+        if node.state.numChildren > 0 { throw .notEmpty }
+
+        recordDelete(of: path, parentLength, node, below: parent, zxid: requester.zxid, in: tree)
         entry.write(.delete, byteCount: JuteFields.byteCount(of: path)) { $0.write(path) }
     }
 
@@ -26,23 +28,35 @@ extension WritePreparer {
         of path: RawSpan, _ parentLength: Int, _ node: NodeState, zxid: Zxid,
         in tree: borrowing DataTree
     ) {
-        let parentPath = path.extracting(first: parentLength)
-        guard let before = state(of: parentPath, in: tree) else {
+        guard let parent = lookUp(path.extracting(first: parentLength), in: tree) else {
             preconditionFailure("a node that exists has a parent")
         }
-        var parent = before
-        parent.stat.pzxid = zxid
-        parent.numChildren -= 1
-        note(parent, at: parentPath, before: before, zxid: zxid, in: tree)
-        var gone = node
+        let found = FoundNode(state: node, hash: tree.hasher.hash(path))
+        recordDelete(of: path, parentLength, found, below: parent, zxid: zxid, in: tree)
+    }
+
+    private mutating func recordDelete(
+        of path: RawSpan, _ parentLength: Int, _ node: FoundNode, below parent: FoundNode,
+        zxid: Zxid, in tree: borrowing DataTree
+    ) {
+        var shrunk = parent.state
+        shrunk.stat.pzxid = zxid
+        shrunk.numChildren -= 1
+        outstanding.set(
+            path.extracting(first: parentLength), hash: parent.hash, to: shrunk,
+            before: parent.state, zxid: zxid)
+
+        var gone = node.state
         gone.exists = false
-        note(gone, at: path, before: node, zxid: zxid, in: tree)
+        outstanding.set(path, hash: node.hash, to: gone, before: node.state, zxid: zxid)
+        prepared.append(PreparedWrites.Write(zxid: zxid, node: gone.id, content: gone.content))
+
         let bytes = DataTree.memoryBytes(
-            nameLength: path.byteCount - parentLength - 1, dataLength: node.dataLength,
-            owner: node.stat.owner)
+            nameLength: path.byteCount - parentLength - 1, dataLength: gone.dataLength,
+            owner: gone.stat.owner)
         noteMemory(-bytes, by: zxid, in: tree)
         let quota = quotaRoot(of: path, in: tree)
-        noteQuota(of: quota, nodes: -1, bytes: -node.dataLength, by: zxid, in: tree)
+        noteQuota(of: quota, nodes: -1, bytes: -gone.dataLength, by: zxid, in: tree)
     }
 
     mutating func prepareSetData(

@@ -12,49 +12,43 @@ extension WritePreparer {
             throw .badArguments
         }
         let acl = try access.stored(request.acl, for: requester.identities)
-        let hash = tree.hasher.hash(request.path.extracting(first: parentLength))
-        let parent = Parent(pathLength: parentLength, hash: hash)
-        guard
-            let before = state(
-                of: request.path.extracting(first: parentLength), hash: hash, in: tree)
-        else { throw .noNode }
-        try checkAccess(to: before, .create, writing: request.path, for: requester, in: tree)
+
+        let parentPath = request.path.extracting(first: parentLength)
+        guard let parent = lookUp(parentPath, in: tree) else { throw .noNode }
+        try checkAccess(to: parent.state, .create, writing: request.path, for: requester, in: tree)
+
         let isEphemeral = code != .createContainer && code != .createTTL && mode.isEphemeral
-        let parentCVersion = before.stat.cversion &+ 1
+        let parentCVersion = parent.state.stat.cversion &+ 1
         let ttl = request.ttlMilliseconds ?? 0
         if mode.isSequential {
-            let parentPath = request.path.extracting(first: parentLength)
-            let number = try nextSequenceNumber(below: parentPath, before, for: requester)
+            let number = try nextSequenceNumber(below: parentPath, parent.state, for: requester)
             let path = [UInt8](copying: request.path) + Self.suffix(number)
             let record = CreateRecord(
                 path: path.raw, data: request.data, acl: acl, isEphemeral: isEphemeral,
                 parentCVersion: parentCVersion, ttlMilliseconds: ttl)
-            try prepare(record, code, below: parent, before, for: requester, in: tree, into: &entry)
+            try prepare(
+                record, code, below: parent, parentLength, for: requester, in: tree, into: &entry)
         } else {
             let record = CreateRecord(
                 path: request.path, data: request.data, acl: acl, isEphemeral: isEphemeral,
                 parentCVersion: parentCVersion, ttlMilliseconds: ttl)
-            try prepare(record, code, below: parent, before, for: requester, in: tree, into: &entry)
+            try prepare(
+                record, code, below: parent, parentLength, for: requester, in: tree, into: &entry)
         }
     }
 
-    /// The length and hash of the parent's path, which is a prefix of the new node's.
-    private struct Parent {
-        let pathLength: Int
-        let hash: UInt32
-    }
-
     private mutating func prepare(
-        _ record: borrowing CreateRecord, _ code: OpCode, below place: Parent,
-        _ before: NodeState, for requester: Requester, in tree: borrowing DataTree,
+        _ record: borrowing CreateRecord, _ code: OpCode, below parent: FoundNode,
+        _ parentLength: Int, for requester: Requester, in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         let path = record.path
         guard path.isValidPath else { throw .badArguments }
         let hash = tree.hasher.hash(path)
         if path.isRoot || state(of: path, hash: hash, in: tree) != nil { throw .nodeExists }
-        let parentOwner = before.stat.owner.session(extendedTypes: settings.extendedTypes)
+        let parentOwner = parent.state.stat.owner.session(extendedTypes: settings.extendedTypes)
         if parentOwner != nil { throw .noChildrenForEphemerals }
+
         let dataLength = record.data?.byteCount ?? 0
         let quota = quotaRoot(of: path, in: tree)
         try checkQuota(of: quota, nodes: 1, bytes: dataLength, for: requester, in: tree)
@@ -66,23 +60,24 @@ extension WritePreparer {
             content: NodeDigest.content(path: path, data: record.data),
             dataLength: dataLength, isCounted: DataTree.isCounted(path))
         let bytes = DataTree.memoryBytes(
-            nameLength: path.byteCount - place.pathLength - 1, dataLength: dataLength,
+            nameLength: path.byteCount - parentLength - 1, dataLength: dataLength,
             owner: stat.owner)
         try claimMemory(
             bytes + tree.acls.growth(by: record.acl), at: path, for: node, by: requester, in: tree)
         noteQuota(of: quota, nodes: 1, bytes: dataLength, by: requester.zxid, in: tree)
 
-        let parentPath = path.extracting(first: place.pathLength)
-        var parent = before
-        parent.stat.countChild(before.stat.cversion &+ 1, createdBy: requester.zxid)
-        parent.numChildren += 1
+        let parentPath = path.extracting(first: parentLength)
+        var grown = parent.state
+        grown.stat.countChild(grown.stat.cversion &+ 1, createdBy: requester.zxid)
+        grown.numChildren += 1
         outstanding.set(
-            parentPath, hash: place.hash, to: parent, before: before, zxid: requester.zxid)
-        noteSequenceNumber(parent.stat.cversion, below: parentPath)
+            parentPath, hash: parent.hash, to: grown, before: parent.state, zxid: requester.zxid)
+        noteSequenceNumber(grown.stat.cversion, below: parentPath)
+
         outstanding.set(
             path, hash: hash, to: node, record.acl, before: nil, zxid: requester.zxid)
         prepared.append(
-            PreparedWrites.Write(zxid: requester.zxid, node: parent.id, content: node.content))
+            PreparedWrites.Write(zxid: requester.zxid, node: grown.id, content: node.content))
         entry.write(code, byteCount: record.byteCount(code)) { record.write(code, to: &$0) }
     }
 

@@ -112,7 +112,20 @@ struct WritePreparer: ~Copyable, Sendable {
     }
 }
 
+/// A node that will exist, with the hash of its path, which recording a change needs again.
+struct FoundNode {
+    let state: NodeState
+    let hash: UInt32
+}
+
 extension WritePreparer {
+    /// Like `state(of:in:)`, for a node that is about to change.
+    @inline(__always)
+    func lookUp(_ path: RawSpan, in tree: borrowing DataTree) -> FoundNode? {
+        let hash = tree.hasher.hash(path)
+        return state(of: path, hash: hash, in: tree).map { FoundNode(state: $0, hash: hash) }
+    }
+
     /// A node's state after all outstanding changes; nil if it will not exist.
     ///
     /// - Parameter path: empty for the root.

@@ -77,6 +77,7 @@ extension DataTree {
     @inline(__always)
     private mutating func finishTransaction(_ zxid: Zxid) {
         if zxid > lastProcessedZxid { lastProcessedZxid = zxid }
+        nodes.finishTransaction()
         if childOrder.isDue(at: zxid) { childOrder.restore(in: &nodes, &listings) }
     }
 
@@ -89,13 +90,13 @@ extension DataTree {
         case .create, .create2, .createContainer, .createTTL:
             _ = try CreateRecord(type, from: &reader)
         case .setData: _ = try SetDataRecord(from: &reader)
+        case .delete, .deleteContainer: _ = try reader.readPresentRange()
         case .check: _ = try VersionRecord(from: &reader)
-        case .notification, .delete, .exists, .getData, .getACL, .setACL, .getChildren, .sync,
-            .ping, .getChildren2, .multi, .reconfig, .checkWatches, .removeWatches,
-            .deleteContainer, .multiRead, .auth, .setWatches, .sasl, .getEphemerals,
-            .getAllChildrenNumber, .setWatches2, .addWatch, .whoAmI, .createSession, .closeSession,
-            .error, .filteredList, .checkNotExists, .createIfNotExists, .removeRecursive,
-            .checkStat, .tryRemove, .listWithStatAndData:
+        case .notification, .exists, .getData, .getACL, .setACL, .getChildren, .sync, .ping,
+            .getChildren2, .multi, .reconfig, .checkWatches, .removeWatches, .multiRead, .auth,
+            .setWatches, .sasl, .getEphemerals, .getAllChildrenNumber, .setWatches2, .addWatch,
+            .whoAmI, .createSession, .closeSession, .error, .filteredList, .checkNotExists,
+            .createIfNotExists, .removeRecursive, .checkStat, .tryRemove, .listWithStatAndData:
             _ = try Txn(type: type, from: &reader)
         }
     }
@@ -115,7 +116,8 @@ extension DataTree {
             return applySetData(header, record, prepared.take(of: header.zxid), firing: &events)
         case .delete, .deleteContainer:
             let path = try reader.readPresentRange()
-            return applyDelete(reader.span(path), header.zxid, firing: &events)
+            return applyDelete(
+                reader.span(path), header.zxid, prepared.take(of: header.zxid), firing: &events)
         case .check:
             _ = try VersionRecord(from: &reader)
             return .done
@@ -155,7 +157,7 @@ extension DataTree {
 
     @inline(__always)
     private func find(_ path: RawSpan, _ prepared: PreparedWrites.Write?) -> NodeID? {
-        if let id = prepared?.node, id != .none { id } else { find(path) }
+        if let id = prepared?.knownNode { id } else { find(path) }
     }
 
     private mutating func applyCreate(
@@ -186,8 +188,8 @@ extension DataTree {
             createdBy: header.zxid, at: header.time,
             owner: create.owner(type, session: header.session))
         insertNode(
-            path: path, hash: hash, parent: parent, data: create.data, acl: create.acl, stat: stat,
-            content: prepared?.content)
+            path: path, hash: hash, parent: parent, parentLength: parentLength, data: create.data,
+            acl: create.acl, stat: stat, content: prepared?.content)
         let dataLength = create.data?.byteCount ?? 0
         countQuota(ofCreated: path, bytes: dataLength)
         writes.add(path, bytes: dataLength)
@@ -201,18 +203,29 @@ extension DataTree {
     }
 
     private mutating func applyDelete(
-        _ path: RawSpan, _ zxid: Zxid, firing events: inout WatchEvents
+        _ path: RawSpan, _ zxid: Zxid, _ prepared: PreparedWrites.Write? = nil,
+        firing events: inout WatchEvents
     ) -> OperationResult {
-        guard let parentLength = path.parentLength,
-            let parent = find(path.extracting(first: parentLength))
-        else { return .noNode }
+        guard let parentLength = path.parentLength else { return .noNode }
         let hash = hasher.hash(path)
-        let id = find(path, hash: hash)
-        updateStat(of: parent) { if zxid > $0.pzxid { $0.pzxid = zxid } }
-        guard let id, id != .root else { return .noNode }
+
+        guard let id = prepared?.knownNode ?? find(path, hash: hash), id != .root else {
+            // A fuzzy snapshot may lack the node, and still have the parent's former pzxid.
+            if let parent = find(path.extracting(first: parentLength)) {
+                advancePzxid(of: parent, to: zxid)
+            }
+            return .noNode
+        }
+
+        advancePzxid(of: nodes[id].parent, to: zxid)
         removeDescendants(of: id)
         deleteLeaf(id, at: path, hash: hash, parentLength: parentLength, firing: &events)
         return .done
+    }
+
+    /// Only a transaction's first change below a parent alters that parent's digest.
+    private mutating func advancePzxid(of parent: NodeID, to zxid: Zxid) {
+        if zxid > nodes[parent].pzxid { updateStat(of: parent) { $0.pzxid = zxid } }
     }
 
     @discardableResult
@@ -283,7 +296,7 @@ extension DataTree {
         of session: SessionID, _ zxid: Zxid, firing events: inout WatchEvents
     ) {
         while let id = ephemerals[session]?.first(where: {
-            descendantCount(of: $0) > 0 && isIndexed($0, hash: hasher.hash(path(of: $0).bytes.raw))
+            nodes[$0].numChildren > 0 && isIndexed($0, hash: hasher.hash(path(of: $0).bytes.raw))
         }) {
             removeDescendants(of: id)
         }
@@ -293,9 +306,7 @@ extension DataTree {
         var kept: [NodeID] = []
         let defersFreeing = owned.count > Self.nodesFreedAtOnce
         for id in owned {
-            if cursor.move(to: id, in: self) {
-                updateStat(of: cursor.parent) { if zxid > $0.pzxid { $0.pzxid = zxid } }
-            }
+            if cursor.move(to: id, in: self) { advancePzxid(of: cursor.parent, to: zxid) }
             let hash = hasher.hash(cursor.path)
             if isIndexed(id, hash: hash) {
                 let remains = deleteLeaf(
@@ -328,24 +339,28 @@ extension DataTree {
 
     // MARK: Nodes
 
-    /// - Parameter hash: the hash of the path.
+    /// - Parameters:
+    ///   - hash: the hash of the path.
+    ///   - parentLength: the length of the parent's path; 0 for the root, which has no parent.
     mutating func insertNode(
-        path: RawSpan, hash: UInt32, parent: NodeID, data: RawSpan?, acl: [ACL],
+        path: RawSpan, hash: UInt32, parent: NodeID, parentLength: Int, data: RawSpan?, acl: [ACL],
         stat: StatPersisted, content known: CRC32? = nil
     ) {
         let (first, numChildren) =
             parent == .none ? (.none, 0) : nodes.read(parent) { ($0.firstChild, $0.numChildren) }
         let last = first == .none ? first : nodes[first].previousSibling
         let id = storeNode(
-            path: path, parent: parent, after: last, data: data, acl: acls.use(acl), stat: stat,
+            path: path, parent: parent, parentLength: parentLength, after: last, data: data,
+            acl: acls.use(acl), stat: stat,
             content: known ?? NodeDigest.content(path: path, data: data))
-        guard let parentLength = path.parentLength else { return }
+        if id == .root { return }
+
         let head = first == .none ? id : first
         nodes[record: head].previousSibling = id
         if last != .none, !nodes.isOrdered(id, after: last) {
             childOrder.note(stat.czxid...nodes[last].czxid, of: parent)
         }
-        changeChildren(of: parent, by: 1, first: head)
+        nodes.changeChildren(of: parent, by: 1, first: head)
         index.insert(hash: hash, id.rawValue)
         parentPaths.offer(
             path.extracting(first: parentLength), of: parent, numChildren: numChildren + 1)
@@ -359,10 +374,10 @@ extension DataTree {
     ///
     /// - Parameter sibling: the parent's last child so far.
     mutating func storeNode(
-        path: RawSpan, parent: NodeID, after sibling: NodeID, data: RawSpan?, acl: ACLTable.ID,
-        stat: StatPersisted, content: CRC32
+        path: RawSpan, parent: NodeID, parentLength: Int, after sibling: NodeID, data: RawSpan?,
+        acl: ACLTable.ID, stat: StatPersisted, content: CRC32
     ) -> NodeID {
-        let nameStart = (path.parentLength ?? -1) + 1
+        let nameStart = parent == .none ? 0 : parentLength + 1
         let isCounted = Self.isCounted(path)
         var record = NodeRecord()
         (record.acl, record.content, record.isCounted) = (acl, content, isCounted)
@@ -435,7 +450,7 @@ extension DataTree {
     /// snapshot may already contain children of a node that the log first deletes, and later
     /// recreates along with those children.
     private mutating func removeDescendants(of id: NodeID) {
-        while descendantCount(of: id) > 0 {
+        while nodes[id].numChildren > 0 {
             var leaf = nodes[id].firstChild
             while nodes[leaf].firstChild != .none { leaf = nodes[leaf].firstChild }
             let path = path(of: leaf).bytes
@@ -450,7 +465,7 @@ extension DataTree {
         }
         var first = nodes[parent].firstChild
         if id == first { first = next } else { nodes[record: previous].nextSibling = next }
-        changeChildren(of: parent, by: -1, first: first)
+        nodes.changeChildren(of: parent, by: -1, first: first)
         if first == .none {
             parentPaths.remove(parent)
             childOrder.forget(parent)
@@ -461,11 +476,6 @@ extension DataTree {
                 listings.removeChild(name, from: parent, before: next, in: nodes)
             }
         }
-    }
-
-    private mutating func changeChildren(of parent: NodeID, by change: Int32, first: NodeID) {
-        nodes[extras: parent].changeChildren(by: change, first: first)
-        nodes.changeDescendants(from: nodes[parent].parent, by: change)
     }
 
     private mutating func setACL(of id: NodeID, _ acl: [ACL]) {

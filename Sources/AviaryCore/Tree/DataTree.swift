@@ -200,8 +200,9 @@ package struct DataTree: ~Copyable, Sendable {
             parent = found
         }
         insertNode(
-            path: path, hash: hasher.hash(path), parent: parent, data: data?.raw, acl: acl,
-            stat: stat)
+            path: path, hash: hasher.hash(path), parent: parent,
+            parentLength: path.parentLength ?? 0, data: data?.raw, acl: acl, stat: stat)
+        nodes.finishTransaction()
         rereadQuota(ofNode: path)
         return true
     }
@@ -280,7 +281,7 @@ package enum ReservedPath {
     }
 
     static func isUndeletable(_ path: RawSpan) -> Bool {
-        path.isRoot || undeletable.contains { path.isEqual(to: $0.bytes.raw) }
+        path.isRoot || mayCover(path) && undeletable.contains { path.isEqual(to: $0.bytes.raw) }
     }
 
     private static let undeletable = [zookeeper, quota, config]

@@ -238,10 +238,10 @@ package struct ByteHasher: Sendable {
         // A second lane halves the chain of dependent multiplications.
         var second = seed
         var offset = 0
-        while offset + 16 <= count {
+        while offset <= count - 16 {
             state = mix(state ^ word(of: bytes, at: offset))
-            second = mix(second ^ word(of: bytes, at: offset + 8))
-            offset += 16
+            second = mix(second ^ word(of: bytes, at: offset &+ 8))
+            offset &+= 16
         }
         if offset + 8 <= count {
             state = mix(state ^ word(of: bytes, at: offset))
@@ -262,8 +262,10 @@ package struct ByteHasher: Sendable {
         return UInt32(truncatingIfNeeded: state ^ state >> 32)
     }
 
+    /// - Precondition: the span has a whole word at the offset. Checking that again would take as
+    ///   many instructions as the hash.
     private func word(of bytes: RawSpan, at offset: Int) -> UInt64 {
-        unsafe bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self)
+        unsafe bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: offset, as: UInt64.self)
     }
 
     /// Multiplies into 128 bits and folds the halves.

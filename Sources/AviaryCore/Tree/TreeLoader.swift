@@ -87,8 +87,9 @@ package struct TreeLoader: Sendable {
     ) {
         let parent = ancestors.last ?? Ancestor(id: .none, pathLength: 0)
         let id = tree.storeNode(
-            path: path, parent: parent.id, after: parent.lastChild, data: data, acl: acl,
-            stat: stat, content: NodeDigest.content(path: path, data: data))
+            path: path, parent: parent.id, parentLength: parent.pathLength, after: parent.lastChild,
+            data: data, acl: acl, stat: stat,
+            content: NodeDigest.content(path: path, data: data))
         if id != .root {
             hashes.append(tree.hasher.hash(path))
             precondition(Int(id.rawValue) == hashes.count, "the tree was empty")
