@@ -35,6 +35,7 @@ struct NodeTableTests {
 
         mutating func remove(_ id: NodeID) {
             _ = table.remove(id)
+            table.finishTransaction()
             model[id] = nil
         }
 
@@ -126,6 +127,20 @@ struct NodeTableTests {
             if step % 700 == 0 { snapshots.append(live) }
         }
         for tables in snapshots + [live] { tables.check() }
+    }
+
+    @Test(arguments: [1, 0])
+    func `deletes repack a chunk only at the end of their transaction`(keptCount: Int) {
+        var live = Tables()
+        let ids = (0..<128).map { live.insert(Node(name: [1], data: Self.bytes(199, from: $0))) }
+
+        let deleted = ids[keptCount..<NodeChunk.size]
+        for id in deleted { (_, live.model[id]) = (live.table.remove(id), nil) }
+        #expect(live.table.wasteBytes == deleted.count * 200)
+
+        live.table.finishTransaction()
+        #expect(live.table.wasteBytes == 0)
+        live.check()
     }
 
     @Test func `growth counts the arena that only a snapshot keeps`() {

@@ -206,6 +206,11 @@ final class NodeChunk: @unchecked Sendable {
     ///
     /// - Returns: the former arena.
     func repack() -> ByteBlock {
+        if nodeCount == 0 {
+            (arenaEnd, wasteBytes, loose) = (0, 0, SparseSlots())
+            return exchange(&arena, with: .empty)
+        }
+
         var total = 0
         for slot in 0..<Self.size {
             let count =

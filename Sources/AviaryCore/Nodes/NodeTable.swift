@@ -7,6 +7,9 @@ struct NodeTable: Sendable {
     private var freeList = FreeList()
     /// Wasteful chunks whose arenas a snapshot shared. Each later write repacks one of them.
     private var postponed: [Int32] = []
+    /// Chunks that the current transaction's deletes have made wasteful. It may go on to empty them,
+    /// so they are repacked only at its end.
+    private var thinned: [Int32] = []
     /// The change in one parent's children that its ancestors have not counted yet.
     private var uncounted = (parent: NodeID.none, change: Int32(0))
     private(set) var count = 0
@@ -107,6 +110,7 @@ struct NodeTable: Sendable {
     @inline(__always)
     mutating func finishTransaction() {
         countInAncestors()
+        if !thinned.isEmpty { repackThinned() }
     }
 
     private mutating func countInAncestors() {
@@ -157,8 +161,13 @@ struct NodeTable: Sendable {
         repackPostponed()
         let chunk = own(id.chunk)
         retiredBytes &+= chunk.sharedByteCount(at: id.slot)
-        let block = change(chunk, at: id.chunk) { chunk.vacate(id.slot) }
+
+        let wasWasteful = chunk.isWasteful
+        if chunk.loose.contains(id.slot) { looseCount -= 1 }
+        let block = chunk.vacate(id.slot)
+        if chunk.isWasteful, !wasWasteful { thinned.append(Int32(id.chunk)) }
         count -= 1
+
         if chunk.nodeCount == 0 {
             // Keep one empty chunk, or creating and deleting one node would allocate a chunk each
             // time.
@@ -226,6 +235,15 @@ struct NodeTable: Sendable {
         return result
     }
 
+    @inline(never)
+    private mutating func repackThinned() {
+        // The table may have shrunk since a chunk was listed.
+        for index in thinned where index < chunks.count {
+            change(own(Int(index)), at: Int(index)) {}
+        }
+        thinned.removeAllForReuse()
+    }
+
     @inline(__always)
     private mutating func repackPostponed() {
         if let index = postponed.last { repackIfUnshared(Int(index)) }
@@ -248,7 +266,7 @@ struct NodeTable: Sendable {
     var wasteBytes: Int { chunks.reduce(0) { $0 + $1.wasteBytes } }
 
     func checkInvariants() {
-        precondition(uncounted.change == 0, "the transaction is finished")
+        precondition(thinned.isEmpty && uncounted.change == 0, "the transaction is finished")
         let listed = Set(postponed)
         for (index, chunk) in chunks.enumerated() {
             chunk.checkInvariants()
