@@ -22,9 +22,9 @@ struct WatchMemory: Sendable {
     /// Refund a path before its watchers change, and charge it again afterwards.
     mutating func charge(pathOfLength length: Int, to watchers: borrowing WatcherList, sign: Int) {
         if watchers.isEmpty { return }
-        let (bytes, count) = (sign * (Self.bytesPerPath + length), watchers.few.count)
+        let (bytes, count) = (sign * (Self.bytesPerPath + length), watchers.few.watchers.count)
         byteCount += bytes
         guard count <= Self.maximumOwners else { return }
-        for index in 0..<count { bytesBySlot[Int(watchers.few[index].slot)] += bytes / count }
+        for owner in watchers.few.watchers { bytesBySlot[Int(owner.slot)] += bytes / count }
     }
 }

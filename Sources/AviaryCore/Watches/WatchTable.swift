@@ -16,9 +16,11 @@ package struct WatchModes: OptionSet, Hashable, Sendable {
     package static let persistentRecursive = WatchModes(rawValue: 8)
     package static let all: WatchModes = [.data, .child, .persistent, .persistentRecursive]
 
-    /// Whether Apache would keep the watch in its data watch table, which is the only table that it
+    /// The watches that Apache keeps in its data watch table, which is the only table that it
     /// reports.
-    package var coversData: Bool { !isDisjoint(with: [.data, .persistent, .persistentRecursive]) }
+    static var coveringData: WatchModes { [.data, .persistent, .persistentRecursive] }
+
+    package var coversData: Bool { !isDisjoint(with: .coveringData) }
 }
 
 /// The counts for `wchs`: only watches on data, with each persistent watch counted once.
@@ -34,10 +36,8 @@ package struct WatchSummary: Hashable, Sendable {
 package struct WatchTable: Sendable {
     private struct WatchedPath: Sendable {
         let path: [UInt8]
-        let hash: UInt32
-        /// The watchers that `WatchSummary` counts.
-        var dataCount: Int32 = 0
         var watchers = WatcherList()
+        let hash: UInt32
 
         static let vacant = WatchedPath(path: [], hash: 0)
     }
@@ -115,7 +115,9 @@ package struct WatchTable: Sendable {
         if isEmpty { return }
         let (modes, spent) = Self.modes(for: type)
         if let number = find(path) {
-            collect(number, modes, spent, into: &slots)
+            let before = slots.count
+            paths[Int(number)].watchers.collect(modes, into: &slots)
+            if slots.count > before { removeFromAllWatchers(spent, number: number) }
         }
         if recursiveCount > 0 && type != .nodeChildrenChanged {
             collectRecursive(above: path, into: &slots)
@@ -132,32 +134,20 @@ package struct WatchTable: Sendable {
         }
     }
 
-    private mutating func collect(
-        _ number: UInt32, _ modes: WatchModes, _ spent: WatchModes, into slots: inout [UInt32]
-    ) {
-        let watchers = paths[Int(number)].watchers.all
-        for watcher in watchers where !watcher.modes.isDisjoint(with: modes) {
-            slots.append(watcher.slot)
-        }
-        if watchers.allSatisfy({ $0.modes.isDisjoint(with: spent) }) { return }
-        var left = WatcherList()
-        for watcher in watchers {
-            let rest = watcher.modes.subtracting(spent)
-            recount(number, watcher.slot, from: watcher.modes, to: rest)
-            if rest.isEmpty {
-                tenantCounts.add(-1, to: watcher.tenants)
-            } else {
-                left[watcher.slot] = Watcher(
-                    slot: watcher.slot, modes: rest, tenants: watcher.tenants)
-            }
-        }
-        chargePath(number, sign: -1)
-        paths[Int(number)].watchers = left
-        chargePath(number, sign: 1)
-        if left.isEmpty { vacate(number) }
+    private mutating func removeFromAllWatchers(_ spent: WatchModes, number: UInt32) {
+        guard paths[Int(number)].watchers.hasWatcher(of: spent) else { return }
+        countPath(number, sign: -1)
+
+        // The list is moved out, because the counts are changed while it is.
+        var watchers = exchange(&paths[Int(number)].watchers, with: WatcherList())
+        watchers.remove(spent) { recount($0, to: $0.modes.subtracting(spent)) }
+        if watchers.isEmpty { return vacate(number) }
+
+        paths[Int(number)].watchers = watchers
+        countPath(number, sign: 1)
     }
 
-    private mutating func collectRecursive(above path: RawSpan, into slots: inout [UInt32]) {
+    private func collectRecursive(above path: RawSpan, into slots: inout [UInt32]) {
         let own = slots.count
         var sources = own == 0 ? 0 : 1
         var depth = Self.depth(of: path)
@@ -170,10 +160,7 @@ package struct WatchTable: Sendable {
                 let number = find(path.extracting(first: max(end, 1)))
             else { continue }
             let before = slots.count
-            for watcher in paths[Int(number)].watchers.all
-            where watcher.modes.contains(.persistentRecursive) {
-                slots.append(watcher.slot)
-            }
+            paths[Int(number)].watchers.collect(.persistentRecursive, into: &slots)
             if slots.count > before { sources += 1 }
         }
         if sources > 1 { Self.removeRepetition(&slots) }
@@ -257,16 +244,19 @@ package struct WatchTable: Sendable {
 
     // MARK: Internals
 
-    private func find(_ path: RawSpan) -> UInt32? {
-        index.find(hash: hasher.hash(path)) { number in
+    private func find(_ path: RawSpan) -> UInt32? { find(path, hash: hasher.hash(path)) }
+
+    private func find(_ path: RawSpan, hash: UInt32) -> UInt32? {
+        index.find(hash: hash) { number in
             let watched = paths[Int(number)].path
             return watched.raw.isEqual(to: path)
         }
     }
 
     private mutating func numberOrNew(_ path: RawSpan) -> UInt32 {
-        if let number = find(path) { return number }
         let hash = hasher.hash(path)
+        if let number = find(path, hash: hash) { return number }
+
         let entry = WatchedPath(path: [UInt8](copying: path), hash: hash)
         let number: UInt32
         if let free = freeList.take(below: paths.count) {
@@ -294,43 +284,44 @@ package struct WatchTable: Sendable {
     }
 
     private mutating func change(_ watcher: Watcher, at number: UInt32, to modes: WatchModes) {
-        let (slot, old) = (watcher.slot, watcher.modes)
-        recount(number, slot, from: old, to: modes)
+        recount(watcher, to: modes)
+
         let isRecursive = modes.contains(.persistentRecursive)
-        if isRecursive != old.contains(.persistentRecursive) {
+        if isRecursive != watcher.modes.contains(.persistentRecursive) {
             let path = paths[Int(number)].path
             countRecursive(path.raw, by: isRecursive ? 1 : -1)
         }
-        if modes.isEmpty { tenantCounts.add(-1, to: watcher.tenants) }
-        chargePath(number, sign: -1)
-        paths[Int(number)].watchers[slot] =
-            modes.isEmpty ? nil : Watcher(slot: slot, modes: modes, tenants: watcher.tenants)
-        chargePath(number, sign: 1)
+
+        var changed = watcher
+        changed.modes = modes
+        countPath(number, sign: -1)
+        paths[Int(number)].watchers[watcher.slot] = modes.isEmpty ? nil : changed
+        countPath(number, sign: 1)
     }
 
-    private mutating func chargePath(_ number: UInt32, sign: Int) {
-        memory.charge(
-            pathOfLength: paths[Int(number)].path.count, to: paths[Int(number)].watchers, sign: sign
-        )
+    /// Takes a path out of the totals (-1) before its watchers change, or puts it back (1).
+    private mutating func countPath(_ number: UInt32, sign: Int) {
+        let watchers = paths[Int(number)].watchers
+        memory.charge(pathOfLength: paths[Int(number)].path.count, to: watchers, sign: sign)
+        if watchers.hasWatcher(of: .coveringData) { summary.paths += sign }
     }
 
-    private mutating func recount(
-        _ number: UInt32, _ slot: UInt32, from old: WatchModes, to new: WatchModes
-    ) {
+    /// Updates the totals for a watcher whose modes change.
+    private mutating func recount(_ watcher: Watcher, to new: WatchModes) {
+        let (slot, old) = (watcher.slot, watcher.modes)
         count += Self.weight(new) - Self.weight(old)
         if old.isEmpty != new.isEmpty { memory.chargeWatch(to: slot, sign: old.isEmpty ? 1 : -1) }
+        if new.isEmpty { tenantCounts.add(-1, to: watcher.tenants) }
+
         guard old.coversData != new.coversData else { return }
         let change: Int32 = new.coversData ? 1 : -1
-        // The count that a connection or path has after gaining its first watch (1) or losing its
-        // last (0).
+        // The count that a connection has after gaining its first watch (1) or losing its last (0).
         let edge: Int32 = new.coversData ? 1 : 0
         while dataCounts.count <= slot { dataCounts.append(0) }
         dataCounts[Int(slot)] += change
-        paths[Int(number)].dataCount += change
         summary.watches += Int(change)
         if dataCounts[Int(slot)] == edge { summary.connections += Int(change) }
         if summary.watches == 0, dataCounts.count > Self.dataCountsKept { dataCounts = [] }
-        if paths[Int(number)].dataCount == edge { summary.paths += Int(change) }
     }
 
     private static let dataCountsKept = Capacity.bytesKept / MemoryLayout<Int32>.stride
