@@ -19,7 +19,7 @@ struct ConnectionFlow: Sendable {
         case rate
         /// Commits, which make room in the write window.
         case window
-        /// Memory beyond its share, while memory is short.
+        /// Memory beyond its share, while the buffers are congested.
         case memory
         /// A leader; see `ConnectionHolder`.
         case election

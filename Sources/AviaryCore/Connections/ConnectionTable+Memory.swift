@@ -4,8 +4,9 @@ import NIOCore
 
 /// Keeps the buffers of all connections below `ceilingBytes`.
 ///
-/// Up to three quarters of it, nobody waits for memory, and nobody is dropped. The next eighth
-/// keeps large requests moving, and the last is divided into one share for each connection.
+/// Up to three quarters of it, nobody waits for memory, and nobody is dropped. Beyond that, the buffers
+/// are congested: the next eighth keeps large requests moving, and the last is divided into one share for
+/// each connection.
 extension ConnectionTable {
     private static let minimumShareBytes = 4096
     /// The cost of an idle connection, and what TLS adds to it.
@@ -33,7 +34,9 @@ extension ConnectionTable {
         }
     }
 
-    var isShortOfMemory: Bool {
+    /// Whether the buffers are congested. That can happen far below the memory limit, and so is not the
+    /// same as `MeasuredMemory.isShort`.
+    var isCongested: Bool {
         @inline(__always) get { claimedBytes > ceilingBytes &- ceilingBytes >> 2 }
     }
 
@@ -59,7 +62,7 @@ extension ConnectionTable {
             ceilingBytes - max(ceilingBytes / 8, buffers.usage.output), capacity - capacity / 32)
     }
 
-    /// The memory that a connection may use even while memory is short.
+    /// The memory that a connection may use even while the buffers are congested.
     var shareBytes: Int { max(Self.minimumShareBytes, ceilingBytes / 8 / max(1, count)) }
 
     func exceedsShare(_ demand: Demand, on slot: UInt32) -> Bool {
@@ -117,12 +120,12 @@ extension ConnectionTable {
     /// always goes on, since only their completion frees their memory. The newest and the oldest
     /// take turns, because a stalled sender is only recognized seconds after its grant.
     mutating func grantMemory(_ context: inout StepContext) {
-        while !frameWaiters.isEmpty, !isShortOfMemory || grantedBytes == 0 {
+        while !frameWaiters.isEmpty, !isCongested || grantedBytes == 0 {
             let waiter = favorsNewestFrame ? frameWaiters.removeLast() : frameWaiters.removeFirst()
             favorsNewestFrame.toggle()
             grant(waiter, &context)
         }
-        while !replyWaiters.isEmpty, !isShortOfMemory {
+        while !replyWaiters.isEmpty, !isCongested {
             grant(replyWaiters.removeFirst(), &context)
         }
     }
@@ -136,8 +139,8 @@ extension ConnectionTable {
         }
     }
 
-    /// Lets the oldest and the newest waiter go on although memory is short. So the queue moves, and
-    /// a client that arrives behind many stalled ones does not wait until they are dropped.
+    /// Lets the oldest and the newest waiter go on although the buffers are congested. So the queue moves,
+    /// and a client that arrives behind many stalled ones does not wait until they are dropped.
     private mutating func grantFromReserve(_ context: inout StepContext) {
         let reserve = ceilingBytes / 8
         (frameWaiters, replyWaiters) = (
@@ -172,8 +175,8 @@ extension ConnectionTable {
 
     // MARK: Dropping
 
-    /// While memory is short, drops the connections that have been stalled for longest. Asks the
-    /// driver for fresh reports on the others.
+    /// While the buffers are congested, drops the connections that have been stalled for longest. Asks
+    /// the driver for fresh reports on the others.
     mutating func sweepBacklogs(_ context: inout StepContext) {
         let time = context.now.monotonicMilliseconds
         guard buffers.deadline <= time else { return }
@@ -189,7 +192,7 @@ extension ConnectionTable {
                 seenAt - since >= context.settings.stallMilliseconds
                 && time - seenAt <= 2 * BufferLedger.sweepMilliseconds
             if isOverdue,
-                isShortOfMemory || !hugeReplyWaiters.isEmpty || self[slot].phase == .closing
+                isCongested || !hugeReplyWaiters.isEmpty || self[slot].phase == .closing
             {
                 drop(slot, &context)
             } else if self[slot].flow.isBlocked {

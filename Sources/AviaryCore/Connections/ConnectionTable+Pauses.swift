@@ -22,8 +22,8 @@ extension ConnectionTable {
         if !takesRequests { return .stop }
         if slots[Int(slot)].tenancy.isDelayed(at: context.now) { return .rate }
         if waitsForWindow(demand, on: slot, &context) { return .window }
-        let isShort = isShortOfMemory || lacksRoom(for: demand, &context)
-        return isShort && exceedsShare(demand, on: slot) ? .memory : nil
+        let keepsToShare = isCongested || lacksRoom(for: demand, &context)
+        return keepsToShare && exceedsShare(demand, on: slot) ? .memory : nil
     }
 
     /// Why a complete frame cannot be processed in this turn; nil if it can.
@@ -41,7 +41,7 @@ extension ConnectionTable {
         if frame.byteCount > RequestThrottle.smallFrameBytes, Self.isWrite(frame) {
             demand.writeBytes = frame.byteCount
         }
-        if isShortOfMemory, self[slot].phase == .established {
+        if isCongested, self[slot].phase == .established {
             demand.replyBytes = tree.expectedReplyBytes(frame, of: self[slot].session)
             isTurnOver =
                 isTurnOver
@@ -109,7 +109,7 @@ extension ConnectionTable {
             next = .turn
         } else if next == nil, self[slot].flow.input.byteCount >= InputQueue.chunkBytes {
             self[slot].flow.demand.missingBytes = self[slot].flow.input.missingBytes
-            if isShortOfMemory, exceedsShare(self[slot].flow.demand, on: slot) { next = .memory }
+            if isCongested, exceedsShare(self[slot].flow.demand, on: slot) { next = .memory }
         }
         // A connection that has got nowhere keeps its place in the queue.
         if hasAdvanced || next != self[slot].flow.pause { pause(slot, next, &context) }

@@ -26,6 +26,9 @@ struct MeasuredMemory: Hashable, Sendable {
     /// The memory in use that no estimate covers; negative if they are too high.
     var overheadBytes: Int { use.residue - releasedBytes }
 
+    /// Whether memory is short: the whole process is so close to its limit that remedies are due.
+    var isShort: Bool { spareBytes() < 0 || excessBytes > 0 }
+
     /// Whether only returning released memory to the system can bring the use below a shortage.
     var needsTrim: Bool { releasedBytes > thresholds.noise && use.total > thresholds.short }
 

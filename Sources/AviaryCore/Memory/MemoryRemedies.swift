@@ -93,7 +93,7 @@ extension Database {
     {
         let measured = connections.buffers.budget.measured
         connections.freeingBytes = 0
-        guard measured.spareBytes() < 0 || measured.excessBytes > 0 else {
+        guard measured.isShort else {
             return MemoryRemedies(measured, holders: [], leavingBytes: 0)
         }
         var socketBytes = [Int](repeating: 0, count: connections.slots.count)
