@@ -19,7 +19,7 @@ extension ServerDriver {
     func noteLogged(byteCount: Int) {
         let isDue = memoryGauge.withLock { gauge in
             gauge.loggedBytes += byteCount
-            return gauge.loggedBytes > gauge.limitBytes / MemoryBudget.measurementsPerLimit
+            return gauge.loggedBytes > MemoryThresholds(limit: gauge.limitBytes).step
         }
         if isDue { measureMemory() }
     }
@@ -27,8 +27,8 @@ extension ServerDriver {
     /// Frees what bursts have left. Near the limit, free pages go back to the system whatever that costs.
     func tidyMemory() {
         enter { core, _, _ in core.releaseIdleQueues() }
-        let (limit, use) = (memoryGauge.withLock { $0.limitBytes }, memoryUse)
-        if use.total > limit / 4 * 3, use.unexplained > limit / 8 {
+        let thresholds = MemoryThresholds(limit: memoryGauge.withLock { $0.limitBytes })
+        if thresholds.callForTrim(of: memoryUse) {
             trimmer.trim()
         } else {
             disk.tidyMemory()
@@ -111,11 +111,5 @@ extension ServerDriver {
 extension ServerDriver.State {
     /// - Returns: whether the memory has grown enough to be measured again.
     @inline(__always)
-    mutating func noteMemoryGrowth() -> Bool {
-        let bytes = core.unloggedMemoryBytes
-        if bytes == unloggedMemoryFloor { return false }
-        let isDue = bytes - unloggedMemoryFloor > core.memoryBudget.measuringStepBytes
-        if isDue || bytes < unloggedMemoryFloor { unloggedMemoryFloor = bytes }
-        return isDue
-    }
+    mutating func noteMemoryGrowth() -> Bool { core.isMeasurementDue(above: &unloggedMemoryFloor) }
 }

@@ -34,7 +34,7 @@ final class ServerDriver: Sendable {
         var areLoopsClosed = false
         /// The durations of process pauses of a second or more.
         var pauses = Distribution()
-        /// The lowest `unloggedMemoryBytes` since it last caused a measurement.
+        /// See `ServerCore.isMeasurementDue`.
         var unloggedMemoryFloor = 0
     }
 

@@ -30,7 +30,7 @@ struct MeasuredMemory: Hashable, Sendable {
     var isShort: Bool { spareBytes() < 0 || excessBytes > 0 }
 
     /// Whether only returning released memory to the system can bring the use below a shortage.
-    var needsTrim: Bool { releasedBytes > thresholds.noise && use.total > thresholds.short }
+    var needsTrim: Bool { releasedBytes > thresholds.step && use.total > thresholds.short }
 
     /// How much more the member may hold for others once its caches are dropped, by the lasting use: that
     /// leaves out buffers, the sockets' queues and reusable memory. Negative in a shortage.
@@ -100,7 +100,7 @@ struct MeasuredMemory: Hashable, Sendable {
         let disregarded = min(
             releasedBytes + min(use.connections, thresholds.tolerance), thresholds.disregarded)
         let usedBytes = max(0, use.total - freeable - disregarded)
-        if abs(usedBytes - settledBytes) > thresholds.noise {
+        if abs(usedBytes - settledBytes) > thresholds.step {
             if usedBytes > settledBytes { fittingTreeBytes = use.tree }
             settledBytes = usedBytes
         }
@@ -115,7 +115,7 @@ struct MeasuredMemory: Hashable, Sendable {
     /// The process may keep what a remedy has freed, so only further growth is a new excess.
     private mutating func findExcess() {
         let usedBytes = use.total - use.caches
-        let isExcess = usedBytes > max(thresholds.exhausted, relievedBytes + thresholds.noise)
+        let isExcess = usedBytes > max(thresholds.exhausted, relievedBytes + thresholds.step)
         excessBytes = isExcess ? usedBytes - thresholds.full : 0
         relievedBytes = isExcess ? usedBytes : min(relievedBytes, usedBytes)
     }

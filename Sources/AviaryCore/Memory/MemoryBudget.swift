@@ -35,9 +35,7 @@ package struct MemoryBudget: Hashable, Sendable {
         treeBytes = limitBytes > 0 && settings.refusesGrowthWhenFull ? rest : nil
     }
 
-    /// The memory is measured again when it may have grown by this much.
-    package var measuringStepBytes: Int { (limitBytes ?? .max) / Self.measurementsPerLimit }
-    package static let measurementsPerLimit = 256
+    var thresholds: MemoryThresholds { MemoryThresholds(limit: limitBytes ?? .max) }
 
     /// The size limit of a multiRead from a client of Keeper.
     var longFrameBytes: Int { bufferBytes / 4 }

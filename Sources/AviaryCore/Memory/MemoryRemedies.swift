@@ -113,7 +113,7 @@ extension Database {
                 leavingBytes += watchBytes
             }
         }
-        let stepBytes = connections.buffers.budget.measuringStepBytes
+        let stepBytes = measured.thresholds.step
         sweepAbandonedWatches(byteCount: 2 * stepBytes, &connections, &context)
         let remedies = MemoryRemedies(measured, holders: holders, leavingBytes: leavingBytes)
         for (slot, end) in remedies.closed {

@@ -1,6 +1,8 @@
 /// The parts of a memory limit at which a member acts, in bytes. Decision 0038 lists the steps.
-struct MemoryThresholds: Hashable, Sendable {
+package struct MemoryThresholds: Hashable, Sendable {
     let limit: Int
+
+    package init(limit: Int) { self.limit = limit }
 
     /// Memory is short above this, not counting buffers, which get half of the last eighth.
     var short: Int { limit - limit / 8 }
@@ -15,6 +17,8 @@ struct MemoryThresholds: Hashable, Sendable {
     var tolerance: Int { limit / 32 }
     /// What clients may hold however full the tree is. Their buffers get as much again.
     var clientShare: Int { limit / 16 }
+    /// The budget for the sockets' unsent output, and again for the growth of their receive buffers.
+    var socketShare: Int { limit / 16 }
     /// The most that is withheld from new sessions for the connections' sockets and their growth.
     /// It leaves the process itself more than three quarters of the limit.
     var growthMargin: Int { limit / 32 * 3 }
@@ -24,6 +28,12 @@ struct MemoryThresholds: Hashable, Sendable {
 
     /// Less than this is not worth a remedy.
     var notable: Int { limit / 64 }
-    /// A smaller change of the measurement is noise.
-    var noise: Int { limit / MemoryBudget.measurementsPerLimit }
+    /// The memory is measured again when it may have grown by this much. A smaller change is noise.
+    package var step: Int { limit / 256 }
+
+    /// Whether the periodic check of the heap returns free pages to the system, whatever that costs.
+    /// Deleted nodes leave such pages, and they do not count as released by a client.
+    package func callForTrim(of use: MemoryUse) -> Bool {
+        use.total > limit / 4 * 3 && use.unexplained > limit / 8
+    }
 }

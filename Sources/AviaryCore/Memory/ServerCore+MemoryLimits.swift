@@ -40,9 +40,17 @@ extension ServerCore {
         return database.relieve(&connections, &context)
     }
 
-    /// Rises and falls with the memory that requests can take without logging as much.
-    package var unloggedMemoryBytes: Int {
-        database.watches.memory.byteCount &+ connections.fixedBytes &+ tree.nodes.retiredBytes
+    /// Whether to measure the memory again, because requests have taken some without logging as much.
+    ///
+    /// - Parameter floor: the lowest such memory since it last caused a measurement; 0 at first.
+    package func isMeasurementDue(above floor: inout Int) -> Bool {
+        let bytes =
+            database.watches.memory.byteCount &+ connections.fixedBytes &+ tree.nodes.retiredBytes
+        if bytes == floor { return false }
+
+        let isDue = bytes - floor > connections.buffers.budget.thresholds.step
+        if isDue || bytes < floor { floor = bytes }
+        return isDue
     }
 
     /// Frees the queues of idle connections. Call every few seconds.

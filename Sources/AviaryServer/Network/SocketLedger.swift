@@ -1,8 +1,7 @@
 import AviaryCore
 import AviarySystem
 
-/// Adds up what the kernel holds for the sockets of the client and admin ports, and divides a budget
-/// among them.
+/// Adds up what the kernel holds for the sockets of the client and admin ports.
 ///
 /// A cgroup's `sock` would be cheaper to read, but includes other processes. So each socket is asked, and
 /// only from the time that it moves data until its queues are empty.
@@ -18,8 +17,6 @@ struct SocketLedger: Sendable {
 
     /// Traffic is reported in batches of this size, so small requests seldom take the ledger's lock.
     static let batchBytes = 16 << 10
-    /// One TLS record.
-    private static let minimumUnsentBytes = 16 << 10
     /// Linux's initial receive buffer.
     private static let initialInputBytes = 128 << 10
     /// The size to which Linux grows a receive buffer, by default 6 MiB.
@@ -30,38 +27,14 @@ struct SocketLedger: Sendable {
     private static let stallMilliseconds: Int64 = 5000
 
     var openCount = 0
-    /// What the receive buffers have grown by, or may. Idle ones count too, since input arrives unasked.
-    private var inputGrowthBytes = 0
+    var budget = SocketBudget(
+        receiveBufferBytes: initialInputBytes...max(initialInputBytes, maximumInputBytes))
     private(set) var use = SocketUse()
-    private var limitBytes = Int.max
-    private var outputBytes = 0
-    private var unmeasuredBytes = 0
     private var entries: [ObjectIdentifier: Entry] = [:]
-
-    /// Output has a sixteenth of the memory limit, and a socket may take an eighth of what is left of that.
-    /// It is a power of two, so that it seldom changes.
-    var unsentLimitBytes: Int {
-        let bytes = max(Self.minimumUnsentBytes, (limitBytes / 16 - outputBytes) / 8)
-        return 1 << (Int.bitWidth - 1 - bytes.leadingZeroBitCount)
-    }
-
-    /// Whether a receive buffer may grow, within a sixteenth of the memory limit for all. One read can
-    /// grow it tenfold, so it is charged for the maximum until `settleInput`.
-    mutating func reserveInput(_ charge: inout Int) -> Bool {
-        let moreBytes = Self.maximumInputBytes - Self.initialInputBytes - charge
-        guard inputGrowthBytes + moreBytes <= limitBytes / 16 else { return false }
-        settleInput(&charge, bufferBytes: Self.maximumInputBytes)
-        return true
-    }
-
-    mutating func settleInput(_ charge: inout Int, bufferBytes: Int) {
-        inputGrowthBytes -= exchange(&charge, with: max(0, bufferBytes - Self.initialInputBytes))
-        inputGrowthBytes += charge
-    }
 
     /// Notes the bytes that a socket has moved.
     ///
-    /// - Returns: whether the memory is to be measured now, as the sockets may have grown by 1/64 of the limit.
+    /// - Returns: whether the memory is to be measured now.
     mutating func note(
         _ moved: (read: Int, written: Int), on socket: KernelSocket, key: ObjectIdentifier,
         of connection: ConnectionID?, isPaused: Bool
@@ -69,10 +42,7 @@ struct SocketLedger: Sendable {
         let backlog = moved.written > 0 ? nil : entries[key]?.backlog
         entries[key] = Entry(
             socket: socket, connection: connection, isPaused: isPaused, backlog: backlog)
-        unmeasuredBytes += moved.read + moved.written
-        guard unmeasuredBytes > limitBytes / 64 else { return false }
-        unmeasuredBytes = 0
-        return true
+        return budget.noteTraffic(byteCount: moved.read + moved.written)
     }
 
     mutating func remove(_ key: ObjectIdentifier) {
@@ -94,9 +64,8 @@ struct SocketLedger: Sendable {
             entries.formIndex(after: &index)
         }
         for key in idle { remove(key) }
-        (self.limitBytes, unmeasuredBytes) = (limitBytes, 0)
-        outputBytes = all.reduce(0) { $0 + $1.output }
         use = SocketUse(socketCount: openCount, queues: all)
+        budget.record(use, limitBytes: limitBytes)
         return use
     }
 

@@ -38,7 +38,7 @@ final class SocketMeter: ChannelDuplexHandler {
         driver.sockets.withLock {
             $0.remove(ObjectIdentifier(self))
             $0.openCount -= 1
-            $0.settleInput(&inputCharge, bufferBytes: 0)
+            $0.budget.settleInput(&inputCharge, bufferBytes: 0)
         }
     }
 
@@ -64,8 +64,8 @@ final class SocketMeter: ChannelDuplexHandler {
         let (isDue, unsent, mayGrow) = driver.sockets.withLock {
             let isDue = $0.note(
                 moved, on: socket, key: ObjectIdentifier(self), of: connection, isPaused: isPaused)
-            let mayGrow = wantsGrowth ? $0.reserveInput(&inputCharge) : false
-            return (isDue, $0.unsentLimitBytes, mayGrow)
+            let mayGrow = wantsGrowth ? $0.budget.reserveInput(&inputCharge) : false
+            return (isDue, $0.budget.unsentLimitBytes, mayGrow)
         }
         if exchange(&unsentLimit, with: unsent) != unsent { socket.limitUnsent(to: unsent) }
         if mayGrow { letInputGrow(on: channel.eventLoop) }
@@ -84,7 +84,7 @@ final class SocketMeter: ChannelDuplexHandler {
         isInputGrowing = false
         socket.setInput(isFrozen: true)
         let bufferBytes = socket.memory.inputLimit
-        driver.sockets.withLock { $0.settleInput(&inputCharge, bufferBytes: bufferBytes) }
+        driver.sockets.withLock { $0.budget.settleInput(&inputCharge, bufferBytes: bufferBytes) }
     }
 
     // MARK: In a pipeline
