@@ -190,6 +190,15 @@ struct MemoryShortageTests {
         #expect(!measure(1_400_000).trims)
     }
 
+    @Test func `a shortage removes departed clients' watches ahead of schedule`() {
+        watcher(of: 6000, named: "a").disconnect()
+        let bytes = use.watches
+        measure(1_400_000)
+        #expect(use.watches == bytes)
+        measure(1_410_000)
+        #expect(use.watches < bytes)
+    }
+
     @Test func `a session whose watches do not fit expires at its timeout, and not before`() throws
     {
         let leaker = watcher(of: 6000, named: "a")
@@ -260,14 +269,10 @@ struct MemoryShortageTests {
     }
 
     @Test func `released buffers are trimmed before an excess could blame a watcher`() {
-        var measured = MeasuredMemory()
-        var use = MemoryUse()
-        (use.process, use.buffers) = (1_500_000, 600_000)
-        measured.record(use, limitBytes: Self.limit)
-
-        (use.process, use.buffers) = (1_530_000, 0)
-        let trims = measured.takeUrgentTrim(before: use)
-        #expect(trims)
+        let governor = GovernorHarness()
+        governor.review(MemoryUse(process: 1_500_000, buffers: 600_000))
+        governor.review(MemoryUse(process: 1_530_000))
+        #expect(governor.urgentTrimCount == 1)
     }
 
     @Test func `uploads keep an evicted session out only when they keep everyone out`() throws {
@@ -320,7 +325,7 @@ struct MemoryShortageTests {
         }
         #expect(trims == 1)
         #expect(clients.contains(where: isClosed) == isStillShort)
-        let treeLimit = harness.core.memoryBudget.measured.treeLimitBytes
+        let treeLimit = harness.core.memoryBudget.measured.treeBytes
         #expect((treeLimit <= use.tree) == isStillShort)
     }
 
@@ -335,20 +340,36 @@ struct MemoryShortageTests {
         #expect(waiting.replies().map(\.error) == [0] && !isClosed(slow))
     }
 
+    @Test func `the feed's streams stop at a quarter of the buffers`() {
+        measure(300_000)
+        harness.core.chargeFeed(byteCount: 99_999, into: &harness.effects)
+        #expect(harness.core.hasRoomForFeed == true)
+        harness.core.chargeFeed(byteCount: 1, into: &harness.effects)
+        #expect(harness.core.hasRoomForFeed == false)
+    }
+
+    @Test func `a reply may take only what the measured memory leaves`() {
+        let limits = [300_000, 1_450_000].map { bytes in
+            measure(bytes)
+            return harness.core.connections.replyLimitBytes
+        }
+        #expect(limits == [350_000, 63_488])
+    }
+
     @Test func `idle sockets do not take the room that is left for buffers`() {
-        var measured = MeasuredMemory()
+        let governor = GovernorHarness()
         let use = MemoryUse(
             process: 1_300_000, sockets: SocketUse(socketCount: 30), connections: 1_000_000)
-        measured.record(use, limitBytes: Self.limit)
-        #expect(measured.spareBytes() == 100_000 - 30 * 4096)
+        governor.review(use)
+        #expect(governor.governor.measured?.spareBytes() == 100_000 - 30 * 4096)
     }
 
     @Test func `caches are dropped only in a shortage`() {
-        var (measured, use) = (MeasuredMemory(), MemoryUse(caches: 200_000, watches: 500_000))
+        let governor = GovernorHarness()
+        var use = MemoryUse(caches: 200_000, watches: 500_000)
         let limits = [1_400_000, 1_450_000].map { bytes in
             use.process = bytes
-            measured.record(use, limitBytes: Self.limit)
-            return measured.cacheLimitBytes
+            return governor.review(use).limits.cacheBytes
         }
         #expect(limits == [200_000, 150_000])
     }

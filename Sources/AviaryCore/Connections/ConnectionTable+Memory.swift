@@ -15,15 +15,21 @@ extension ConnectionTable {
     /// The pages of the TLS buffers that only large requests and replies touch.
     private static let growthPerEncryption = 32 << 10
 
-    /// How much the connections can grow beyond `fixedBytes`.
-    var growthBytes: Int { encryptedCount * Self.growthPerEncryption }
-
     var fixedBytes: Int {
         count &* Self.bytesPerConnection &+ encryptedCount &* Self.bytesPerEncryption
     }
 
     func fixedBytes(of slot: UInt32) -> Int {
         Self.bytesPerConnection + (self[slot].isEncrypted ? Self.bytesPerEncryption : 0)
+    }
+
+    /// See `MemoryGovernor.refusal`.
+    mutating func memoryRefusal(of session: SessionID, isAlive: Bool, _ watches: WatchMemory)
+        -> ConnectionEnd?
+    {
+        governor.refusal(
+            of: session, isAlive: isAlive, clientBytes: fixedBytes + watches.byteCount,
+            growthBytes: encryptedCount * Self.growthPerEncryption)
     }
 
     /// The memory that is in use, or promised to a request.
@@ -57,7 +63,7 @@ extension ConnectionTable {
     var replyLimitBytes: Int {
         // A buffer's capacity is a power of two, and `ulimit -d` counts all of it.
         let capacity =
-            1 << (Int.bitWidth - 1 - buffers.budget.measured.bufferLimitBytes.leadingZeroBitCount)
+            1 << (Int.bitWidth - 1 - buffers.budget.measured.bufferBytes.leadingZeroBitCount)
         return min(
             ceilingBytes - max(ceilingBytes / 8, buffers.usage.output), capacity - capacity / 32)
     }

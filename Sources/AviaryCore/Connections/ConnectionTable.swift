@@ -16,9 +16,7 @@ struct ConnectionTable: ~Copyable, Sendable {
     var encryptedCount = 0
     /// False in the last part of a drain.
     var takesRequests = true
-    /// The memory that the remedies are freeing, which the last measurement still included.
-    var freeingBytes = 0
-    var evicted = EvictedSessions()
+    var governor = MemoryGovernor()
     /// The number of connections from each address.
     private var countsByHost: [ByteString: Int] = [:]
     /// Connections that have not sent a connect request, in arrival order.

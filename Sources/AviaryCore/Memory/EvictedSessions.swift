@@ -21,10 +21,8 @@ struct EvictedSessions: Sendable {
     /// The room that a session needs; nil if it was not evicted.
     subscript(id: SessionID) -> Int? { entries[id]?.bytes }
 
-    mutating func insert(
-        _ id: SessionID, watchBytes: Int, timeoutMilliseconds: Int32, _ measured: MeasuredMemory,
-        at now: Now
-    ) {
+    mutating func insert(_ holder: MemoryHolders.Holder, _ measured: MeasuredMemory, at now: Now) {
+        let (id, watchBytes) = (holder.session, holder.watchBytes)
         var bytes = watchBytes
         if let former = entries[id], let overheadBytes = former.overheadBytes {
             // It seemed to fit, and did not. So it is charged with what the estimates have missed since,
@@ -32,8 +30,9 @@ struct EvictedSessions: Sendable {
             let missed = min(max(0, measured.overheadBytes - overheadBytes), watchBytes)
             bytes = max(former.bytes, watchBytes + missed) + measured.thresholds.notable
         }
-        let lapsesAt = now.monotonicMilliseconds + Self.timeoutsKept * Int64(timeoutMilliseconds)
-        entries[id] = Entry(bytes: bytes, lapsesAt: lapsesAt)
+
+        let keptMilliseconds = Self.timeoutsKept * Int64(holder.timeoutMilliseconds)
+        entries[id] = Entry(bytes: bytes, lapsesAt: now.monotonicMilliseconds + keptMilliseconds)
     }
 
     mutating func noteReturn(of id: SessionID, _ measured: MeasuredMemory) {

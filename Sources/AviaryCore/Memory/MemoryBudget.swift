@@ -15,10 +15,10 @@ package struct MemoryBudget: Hashable, Sendable {
     package let treeBytes: Int?
     /// The tree's share of the memory limit, whether or not `treeBytes` enforces that share.
     private let treeShareBytes: Int
-    var measured = MeasuredMemory()
+    var measured = MeasuredLimits()
 
     /// `treeBytes`, or less if the measured memory leaves no room for that.
-    var currentTreeBytes: Int? { treeBytes.map { min($0, measured.treeLimitBytes) } }
+    var currentTreeBytes: Int? { treeBytes.map { min($0, measured.treeBytes) } }
 
     /// - Parameter limitBytes: 0 if it is unknown.
     package init(limitBytes: Int, _ settings: ServerSettings) {
@@ -46,14 +46,21 @@ package struct MemoryBudget: Hashable, Sendable {
     /// The tree's caches may borrow a quarter of the share that the tree does not use.
     func cacheBytes(treeBytes: Int) -> Int {
         min(
-            max(0, min(treeShareBytes, measured.treeLimitBytes) - treeBytes) / 4,
-            Self.maximumCacheBytes, measured.cacheLimitBytes)
+            max(0, min(treeShareBytes, measured.treeBytes) - treeBytes) / 4,
+            Self.maximumCacheBytes, measured.cacheBytes)
     }
 
     /// Above this many buffered bytes, even a client that is still reading its replies may be
     /// disconnected. Backlogs may borrow half of the memory that the tree does not use.
     func ceilingBytes(treeBytes: Int) -> Int {
         let unused = (limitBytes ?? 0) - Self.processBytes - treeBytes
-        return min(max(bufferBytes, unused / 2), measured.bufferLimitBytes)
+        return min(max(bufferBytes, unused / 2), measured.bufferBytes)
     }
+}
+
+/// The most that the measured memory leaves for each use. These only ever lower a `MemoryBudget`'s shares.
+struct MeasuredLimits: Hashable, Sendable {
+    var treeBytes = Int.max
+    var bufferBytes = Int.max
+    var cacheBytes = Int.max
 }

@@ -1,132 +1,108 @@
-import AviaryWire
-
-/// Chooses the remedies for a shortage of memory, the mildest first. Decision 0038 lists them.
+/// The remedies for a shortage of memory. They are chosen the mildest first, and only until they free enough.
 package struct MemoryRemedies: Sendable {
-    /// What closing a connection would free.
-    struct Holder: Sendable {
-        let slot: UInt32
-        let watchBytes: Int
-        /// Its buffers, its socket and itself, without its watches.
-        let ownBytes: Int
-    }
+    typealias Holder = MemoryHolders.Holder
 
     /// A connection is far above its fair share with this many times the others' average.
     private static let unfairFactor = 4
 
     /// Whether snapshots are written at full speed.
-    package let hurriesSnapshots: Bool
+    package private(set) var hurriesSnapshots = false
     /// Whether the driver must return free pages to the system.
-    package let trims: Bool
+    package private(set) var trims = false
     /// The readers whose old trees the driver must take away.
     package private(set) var endedReaders: [OldTree.Reader] = []
-    private(set) var closed: [(slot: UInt32, end: ConnectionEnd)] = []
-    private let measured: MeasuredMemory
-    private(set) var freedBytes: Int
+    /// The bytes of departed clients' watches to remove ahead of schedule.
+    private(set) var sweptBytes = 0
+    private(set) var closed: [(holder: Holder, end: ConnectionEnd)] = []
+    /// What these remedies will free, with earlier ones that have yet to take effect.
+    private(set) var freedBytes = 0
 
-    private var thresholds: MemoryThresholds { measured.thresholds }
-    private var shortageBytes: Int { -measured.spareBytes() - freedBytes }
-    private var lastingShortageBytes: Int { -measured.lastingSpareBytes() - freedBytes }
+    init() {}
 
-    /// - Parameter leavingBytes: the memory of connections that are already being closed.
-    init(_ measured: MeasuredMemory, holders: [Holder], leavingBytes: Int) {
-        self.measured = measured
-        freedBytes = leavingBytes + measured.use.oldTreesByReader[.ending, default: 0]
+    init(_ measured: MeasuredMemory, holders listHolders: () -> MemoryHolders) {
         // Writes can copy a tree within a second, so it would be too late to hurry in the shortage.
         hurriesSnapshots = measured.spareBytes() < measured.use.tree
         trims = measured.needsTrim
+        guard measured.isShort else { return }
+
+        // Memory that is on its way out must not cost another client its connection. It has to go
+        // faster than new watches come, which is one step for each measurement.
+        let holders = listHolders()
+        freedBytes = holders.leavingBytes + measured.use.oldTreesByReader[.ending, default: 0]
+        sweptBytes = 2 * measured.thresholds.step
 
         // An export is only repeated, so it goes before any client.
-        if shortageBytes > 0 { end(.export) }
+        if shortageBytes(measured) > 0 { end(.export, measured) }
 
         // Watchers pay only for the lasting use. Whoever fills the buffers pays for those, below.
-        var open = holders.sorted { ($0.watchBytes, $0.slot) < ($1.watchBytes, $1.slot) }
-        var watchBytes = open.reduce(0) { $0 + $1.watchBytes }
-        while lastingShortageBytes > 0, let most = open.last?.watchBytes,
-            most >= thresholds.notable,
-            most >= Self.unfairFactor * (watchBytes - most) / max(1, open.count - 1)
-        {
-            watchBytes -= closeForWatches(open.removeLast())
-        }
+        var open = holders.open.sorted { ($0.watchBytes, $0.slot) < ($1.watchBytes, $1.slot) }
+        closeUnfairWatchers(among: &open, measured)
 
-        if shortageBytes > thresholds.tolerance || measured.excessBytes > freedBytes {
-            end(.snapshot)
-        }
+        // Without its snapshot the log keeps growing, so that outlasts a mild shortage.
+        let isSevere = shortageBytes(measured) > measured.thresholds.tolerance
+        if isSevere || measured.excessBytes > freedBytes { end(.snapshot, measured) }
 
-        // Many equal holders have no unfair one among them.
-        while lastingShortageBytes > thresholds.tolerance, watchBytes > thresholds.tolerance {
-            watchBytes -= closeForWatches(open.removeLast())
-        }
-
-        if measured.excessBytes > freedBytes { closeLargest(of: open) }
+        closeEqualWatchers(among: &open, measured)
+        if measured.excessBytes > freedBytes { closeLargest(of: open, measured) }
     }
 
-    private mutating func end(_ reader: OldTree.Reader) {
+    /// The shortage that the remedies so far leave.
+    private func shortageBytes(_ measured: MeasuredMemory) -> Int {
+        -measured.spareBytes() - freedBytes
+    }
+
+    private func lastingShortageBytes(_ measured: MeasuredMemory) -> Int {
+        -measured.lastingSpareBytes() - freedBytes
+    }
+
+    private mutating func end(_ reader: OldTree.Reader, _ measured: MeasuredMemory) {
         let bytes = measured.use.oldTreesByReader[reader, default: 0]
-        guard bytes > 0, bytes >= min(shortageBytes, thresholds.notable) else { return }
+        let isWorthwhile = bytes >= min(shortageBytes(measured), measured.thresholds.notable)
+        guard bytes > 0, isWorthwhile else { return }
         endedReaders.append(reader)
         freedBytes += bytes
     }
 
+    /// - Parameter open: sorted by their watches, with the most last.
+    private mutating func closeUnfairWatchers(
+        among open: inout [Holder], _ measured: MeasuredMemory
+    ) {
+        var watchBytes = open.reduce(0) { $0 + $1.watchBytes }
+        while lastingShortageBytes(measured) > 0, let most = open.last?.watchBytes {
+            let fairBytes = Self.unfairFactor * (watchBytes - most) / max(1, open.count - 1)
+            guard most >= max(fairBytes, measured.thresholds.notable) else { return }
+            watchBytes -= closeForWatches(open.removeLast())
+        }
+    }
+
+    /// Many equal holders have no unfair one among them. None has done wrong, so they get a tolerance.
+    private mutating func closeEqualWatchers(among open: inout [Holder], _ measured: MeasuredMemory)
+    {
+        let tolerance = measured.thresholds.tolerance
+        var watchBytes = open.reduce(0) { $0 + $1.watchBytes }
+        while lastingShortageBytes(measured) > tolerance, watchBytes > tolerance {
+            watchBytes -= closeForWatches(open.removeLast())
+        }
+    }
+
     private mutating func closeForWatches(_ holder: Holder) -> Int {
-        closed.append((holder.slot, .watchMemory(bytes: holder.watchBytes)))
+        closed.append((holder, .watchMemory(bytes: holder.watchBytes)))
         freedBytes += holder.watchBytes
         return holder.watchBytes
     }
 
     /// The last resort, for connections that have grown since they were admitted. Their watches do not
     /// count: those are lasting use, which the earlier steps have brought within its threshold.
-    private mutating func closeLargest(of holders: [Holder]) {
+    private mutating func closeLargest(of holders: [Holder], _ measured: MeasuredMemory) {
         var total = holders.reduce(0) { $0 + $1.ownBytes }
         for holder in holders.sorted(by: { ($0.ownBytes, $0.slot) > ($1.ownBytes, $1.slot) }) {
-            guard measured.excessBytes > freedBytes, total > thresholds.clientShare else { return }
+            // Connections that keep within their share are not the cause, and closing them would not help.
+            let exceedsShare = total > measured.thresholds.clientShare
+            guard measured.excessBytes > freedBytes, exceedsShare else { return }
+
             total -= holder.ownBytes
-            closed.append((holder.slot, .memoryExhausted(bytes: holder.ownBytes)))
+            closed.append((holder, .memoryExhausted(bytes: holder.ownBytes)))
             freedBytes += holder.ownBytes + holder.watchBytes
         }
-    }
-}
-
-extension Database {
-    /// Applies the remedies that concern connections, and returns them all.
-    mutating func relieve(_ connections: inout ConnectionTable, _ context: inout StepContext)
-        -> MemoryRemedies
-    {
-        let measured = connections.buffers.budget.measured
-        connections.freeingBytes = 0
-        guard measured.isShort else {
-            return MemoryRemedies(measured, holders: [], leavingBytes: 0)
-        }
-        var socketBytes = [Int](repeating: 0, count: connections.slots.count)
-        for queues in measured.use.sockets.queues {
-            guard let id = queues.connection, connections.contains(id) else { continue }
-            socketBytes[Int(id.slot)] = queues.input + queues.output
-        }
-        var (holders, leavingBytes) = ([MemoryRemedies.Holder](), 0)
-        for slot in 0..<UInt32(connections.slots.count) {
-            let watchBytes = watches.memory[slot]
-            if connections[slot].exists, connections[slot].phase != .closing {
-                let ownBytes =
-                    connections.fixedBytes(of: slot) + connections[slot].flow.buffers.usage.total
-                    + socketBytes[Int(slot)]
-                holders.append(.init(slot: slot, watchBytes: watchBytes, ownBytes: ownBytes))
-            } else {
-                leavingBytes += watchBytes
-            }
-        }
-        let stepBytes = measured.thresholds.step
-        sweepAbandonedWatches(byteCount: 2 * stepBytes, &connections, &context)
-        let remedies = MemoryRemedies(measured, holders: holders, leavingBytes: leavingBytes)
-        for (slot, end) in remedies.closed {
-            if case .watchMemory(let bytes) = end {
-                connections.evicted.insert(
-                    connections[slot].session, watchBytes: bytes,
-                    timeoutMilliseconds: connections[slot].timeoutMilliseconds, measured,
-                    at: context.now)
-            }
-            context.statistics.backlogsDropped += 1
-            connections.close(slot, end, &context)
-        }
-        connections.freeingBytes = remedies.freedBytes
-        return remedies
     }
 }

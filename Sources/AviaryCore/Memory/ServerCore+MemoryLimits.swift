@@ -21,23 +21,39 @@ extension ServerCore {
     ) -> MemoryRemedies {
         enter(&output, at: time)
         defer { leave(&output) }
+
+        // While the tree is a placeholder, the estimates explain nothing of the process.
+        let use = memoryUse(
+            processBytes: isTreeLoaded ? usedBytes : nil, sockets: sockets, oldTrees: oldTrees)
+
+        // A copy, because the list of holders reads the table that contains the governor.
+        var governor = connections.governor
+        let (limits, remedies) = governor.review(
+            use, limitBytes: bytes, at: now,
+            holders: { connections.memoryHolders(database.watches.memory, sockets) }, trim: trim)
+        connections.governor = governor
+
         var budget = MemoryBudget(limitBytes: bytes, settings)
-        var use = memoryUse(processBytes: usedBytes, sockets: sockets, oldTrees: oldTrees)
-        if usedBytes != nil, isTreeLoaded {
-            budget.measured = memoryBudget.measured
-            if budget.measured.takeUrgentTrim(before: use) { use.process = trim() ?? usedBytes }
-            budget.measured.record(use, limitBytes: bytes)
+        budget.measured = limits
+        connections.buffers.socketBytes = sockets.replyBytes
+        adopt(budget)
+
+        database.sweepAbandonedWatches(byteCount: remedies.sweptBytes, &connections, &context)
+        for (holder, end) in remedies.closed {
+            context.statistics.backlogsDropped += 1
+            connections.close(holder.slot, end, &context)
         }
+        return remedies
+    }
+
+    private mutating func adopt(_ budget: MemoryBudget) {
         let former = exchange(&connections.buffers.budget, with: budget)
         updateCeiling()
         updateTreeLimit()
         if budget.currentTreeBytes != former.currentTreeBytes {
             announce(treeLimit: budget.currentTreeBytes)
         }
-        connections.buffers.socketBytes = sockets.replyBytes
         connections.grantMemory(&context)
-        connections.evicted.removeLapsed(at: now)
-        return database.relieve(&connections, &context)
     }
 
     /// Whether to measure the memory again, because requests have taken some without logging as much.
