@@ -10,7 +10,7 @@ typedef uint32_t WideSums __attribute__((vector_size(64)));
 
 enum { LANES = sizeof(Bytes), MOST_BLOCKS = 22 };  // 255 * (0 + 1 + ... + 21) is below 65,536
 
-void aviary_adler32_add(uint64_t *low, uint64_t *high, const void *source, size_t count) {
+static void add_portably(uint64_t *low, uint64_t *high, const void *source, size_t count) {
     const WideSums weights = {16, 15, 14, 13, 12, 11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1};
     const uint8_t *bytes = source;
     for (size_t left = count / LANES; left > 0;) {
@@ -36,11 +36,64 @@ void aviary_adler32_add(uint64_t *low, uint64_t *high, const void *source, size_
     *high = sums;
 }
 
-// MARK: CRC-32
-
 #if defined(__x86_64__)
 
 #include <immintrin.h>
+
+#define AVX2 __attribute__((target("avx2")))
+
+// The weighted sums of a block are below 2^15 in each 32-bit lane, so this many blocks fit.
+enum { WIDE = sizeof(__m256i), MOST_WIDE_BYTES = WIDE << 15 };
+
+AVX2
+static inline uint64_t sum_of_lanes(__m256i lanes) {
+    __m128i half = _mm_add_epi64(_mm256_castsi256_si128(lanes), _mm256_extracti128_si256(lanes, 1));
+    return (uint64_t)_mm_cvtsi128_si64(half) + (uint64_t)_mm_extract_epi64(half, 1);
+}
+
+// `count` is between WIDE and MOST_WIDE_BYTES.
+AVX2
+static void add_with_avx2(uint64_t *low, uint64_t *high, const uint8_t *bytes, size_t count) {
+    const __m256i zero = _mm256_setzero_si256(), ones = _mm256_set1_epi16(1);
+    const __m256i weights = _mm256_set_epi8(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20,
+                                            21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32);
+
+    // The bytes after the last whole block are the end of a block that overlaps it.
+    size_t tail = count % WIDE;
+    __m256i is_tail = _mm256_cmpgt_epi8(_mm256_set1_epi8((char)(tail + 1)), weights);
+    __m256i last = _mm256_and_si256(_mm256_loadu_si256((const void *)(bytes + count - WIDE)), is_tail);
+    __m256i weighted = _mm256_madd_epi16(_mm256_maddubs_epi16(last, weights), ones);
+
+    __m256i plain = zero, before = zero;
+    for (const uint8_t *end = bytes + count - tail; bytes < end; bytes += WIDE) {
+        __m256i block = _mm256_loadu_si256((const void *)bytes);
+        before = _mm256_add_epi64(before, plain);
+        plain = _mm256_add_epi64(plain, _mm256_sad_epu8(block, zero));
+        weighted = _mm256_add_epi32(weighted, _mm256_madd_epi16(_mm256_maddubs_epi16(block, weights), ones));
+    }
+
+    // A byte counts once for itself and once for each that follows it.
+    weighted = _mm256_add_epi64(_mm256_unpacklo_epi32(weighted, zero), _mm256_unpackhi_epi32(weighted, zero));
+    uint64_t whole = sum_of_lanes(plain);
+    *high += *low * count + sum_of_lanes(_mm256_add_epi64(_mm256_slli_epi64(before, 5), weighted)) + whole * tail;
+    *low += whole + sum_of_lanes(_mm256_sad_epu8(last, zero));
+}
+
+#endif
+
+void aviary_adler32_add(uint64_t *low, uint64_t *high, const void *source, size_t count) {
+#if defined(__x86_64__)
+    if (count >= WIDE && count <= MOST_WIDE_BYTES && __builtin_cpu_supports("avx2")) {
+        add_with_avx2(low, high, source, count);
+        return;
+    }
+#endif
+    add_portably(low, high, source, count);
+}
+
+// MARK: CRC-32
+
+#if defined(__x86_64__)
 
 #define CARRY_LESS __attribute__((target("pclmul,sse4.1")))
 

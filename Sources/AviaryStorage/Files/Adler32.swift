@@ -10,7 +10,7 @@ package struct Adler32: Hashable, Sendable {
 
     private static let modulus: UInt64 = 65521
     /// The number of bytes summed between two modulo reductions; far too few to overflow 64 bits.
-    private static let runByteCount = 1 << 24
+    private static let runByteCount = 1 << 20
 
     package init() {}
 
