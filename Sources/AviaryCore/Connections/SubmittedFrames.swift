@@ -14,7 +14,7 @@ struct SubmittedFrames: Sendable {
 
     mutating func append(_ frame: RawSpan) {
         if bytes.readerIndex > bytes.readableBytes { bytes.discardReadBytes() }
-        bytes.writeJute(frame)
+        bytes.writeFields(byteCount: JuteFields.byteCount(of: frame)) { $0.write(frame) }
     }
 
     @inline(__always)

@@ -1,6 +1,7 @@
 /// Reads ZooKeeper's serialization ("jute") from borrowed bytes: big-endian, no padding, no tags.
 ///
-/// Every length is checked against the remaining bytes before anything is allocated for it.
+/// Every length is checked against the remaining bytes before anything is allocated for it. A
+/// position that has passed that check cannot overflow.
 @usableFromInline package struct JuteReader: ~Escapable {
     @usableFromInline let bytes: RawSpan
     /// The offset of the next byte to read.
@@ -12,12 +13,12 @@
         self.position = 0
     }
 
-    @inlinable package var remaining: Int { bytes.byteCount - position }
+    @inlinable package var remaining: Int { bytes.byteCount &- position }
 
     @inlinable @inline(__always) package mutating func readByte() throws(WireError) -> UInt8 {
         try need(1)
         let value = unsafe bytes.unsafeLoad(fromByteOffset: position, as: UInt8.self)
-        position += 1
+        position &+= 1
         return value
     }
 
@@ -29,14 +30,14 @@
     @inlinable @inline(__always) package mutating func readInt() throws(WireError) -> Int32 {
         try need(4)
         let value = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: position, as: Int32.self)
-        position += 4
+        position &+= 4
         return Int32(bigEndian: value)
     }
 
     @inlinable @inline(__always) package mutating func readLong() throws(WireError) -> Int64 {
         try need(8)
         let value = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: position, as: Int64.self)
-        position += 8
+        position &+= 8
         return Int64(bigEndian: value)
     }
 
@@ -49,7 +50,7 @@
             throw .lengthOutOfBounds(length)
         }
         let start = position
-        position += Int(length)
+        position &+= Int(length)
         return start..<position
     }
 

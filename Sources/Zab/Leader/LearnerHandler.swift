@@ -41,7 +41,10 @@ struct LearnerHandler: Sendable {
     var server = ServerID(-1)
     var isObserver = false
     /// The summary that the learner sent on connecting; nil for an Apache server.
-    var summary: LogSummary?
+    var summary: LogSummary? {
+        didSet { capabilities = PeerCapabilities(summary) }
+    }
+    private(set) var capabilities = PeerCapabilities.apache
     /// Whether the learner accepted the epoch from this leader, rather than earlier from another.
     var hasPromised = false
     /// Whether the learner's log ranks above the leader's.
@@ -92,8 +95,6 @@ struct LearnerHandler: Sendable {
 
     /// Whether proposals are forwarded to this learner.
     var isForwarded: Bool { phase >= .synchronizing }
-
-    var capabilities: PeerCapabilities { PeerCapabilities(summary) }
 
     var hasHeartbeats: Bool { capabilities.hasHeartbeats }
 

@@ -13,7 +13,7 @@ package struct Summary: Sendable, Hashable {
     package mutating func add(_ value: Int64) {
         minimum = count == 0 ? value : min(minimum, value)
         maximum = max(maximum, value)
-        count += 1
+        count &+= 1
         sum &+= value
         last = value
     }
@@ -51,7 +51,7 @@ package struct Distribution: Sendable, Hashable {
 
     package mutating func add(_ value: Int64) {
         summary.add(value)
-        counts[Self.bucket(of: value)] += 1
+        counts[Self.bucket(of: value)] &+= 1
     }
 
     /// Merges another distribution into this one.
@@ -94,9 +94,11 @@ package struct Distribution: Sendable, Hashable {
 
     private static func bucket(of value: Int64) -> Int {
         if value < exactBuckets { return Int(max(0, value)) }
-        let doublings = value.bitWidth - 1 - value.leadingZeroBitCount
-        let quarter = Int(value >> (doublings - 2)) & 3
-        return min(bucketCount - 1, exactBuckets + (doublings - 4) * bucketsPerDoubling + quarter)
+        // The value has from 5 to 63 bits, so nothing here can overflow.
+        let doublings = value.bitWidth &- 1 &- value.leadingZeroBitCount
+        let quarter = Int(value &>> (doublings &- 2)) & 3
+        return min(
+            bucketCount - 1, exactBuckets &+ (doublings &- 4) &* bucketsPerDoubling &+ quarter)
     }
 
     private static func upperBound(of bucket: Int) -> Int64 {
