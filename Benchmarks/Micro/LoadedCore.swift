@@ -62,7 +62,8 @@ final class LoadedCore {
 
     private func carry() {
         var last: Zxid?
-        for case .append(let proposal) in effects.disk { last = proposal.zxid }
+        core.endRun(into: &effects)
+        for case .append(let run) in effects.disk { last = run.last }
         effects.disk.removeAll(keepingCapacity: true)
         if let last { core.step(.persisted(last), at: now, into: &effects) }
         effects.disk.removeAll(keepingCapacity: true)

@@ -2,12 +2,12 @@ package import AviaryWire
 package import Zab
 
 /// The effects that a step asks the driver to perform: three ordered queues. One instance is
-/// reused.
+/// reused. The latest writes are in them only after `ServerCore.endRun`.
 ///
 /// Large, rare cases are `indirect`, so that the frequent ones are cheap to move.
 package struct StepEffects: ~Copyable, Sendable {
     package enum Disk: Sendable {
-        case append(Proposal)
+        case append(ProposalRun)
         /// The next entry opens a new file.
         case rollLog
         indirect case writeSnapshot(TreeSnapshot)

@@ -33,6 +33,8 @@ package struct ServerCore: ~Copyable, Sendable {
     /// Requests forwarded to the leader, in order.
     var forwarded = ForwardedRequests()
     var learnerWindows: LearnerWindows
+    /// For the requests that learners forward.
+    var identityMemo = IdentityMemo()
     /// The leader's tree, while its snapshot is being installed on disk.
     var incomingTree: DataTree?
     /// This server has no leader and serves clients that only read (`readonlymode.enabled`).
@@ -135,8 +137,8 @@ package struct ServerCore: ~Copyable, Sendable {
     package mutating func step(_ event: Event, at now: Now, into output: inout StepEffects) {
         enter(&output, at: now)
         defer { leave(&output) }
-        // A new leader first tells its learners that it serves, and proposes in a later step.
         let wasServing = isInStep
+
         switch event {
         case .started:
             roleSince = now.monotonicMilliseconds
@@ -155,39 +157,51 @@ package struct ServerCore: ~Copyable, Sendable {
         case .quorum(let event):
             expectHandOver(before: event)
             drive(event)
-        case .deadlinePassed:
-            holder.closeOverdue(peer, &connections, &context)
-            connections.closeSessionless(&context)
-            database.sweepAbandonedWatches(&connections, &context)
-            connections.sweepBacklogs(&context)
-            database.tree.freeDeletedNodes()
-            connections.resumeDelayed(&context)
-            if let due = peer.deadline, due.milliseconds <= now.monotonicMilliseconds {
-                drive(.deadlinePassed)
-                if isLeading { handOverIfRequested() }
-            }
-            reviewExtensions()
-            if let readOnlyFrom, readOnlyFrom <= now.monotonicMilliseconds {
-                beginReadOnly()
-            }
-            reviewExpiryPause()
-            expireSessions()
-            if isLeading { reap() }
-            if isLeading { settleAudits() }
+        case .deadlinePassed: deadlinePassed()
         }
+
+        // These propose, so they come after the peer's effects, which they would otherwise overtake.
+        // A new leader first tells its learners that it serves, and proposes in a later step.
         reviewExpiryPause()
         if holder.stage == .settled, wasServing { resumeHeld() }
         if learnerWindows.waitingCount > 0 { takeWaitingRequests() }
     }
 
+    /// One timer serves all deadlines, so each part checks whether its own has passed.
+    private mutating func deadlinePassed() {
+        holder.closeOverdue(peer, &connections, &context)
+        connections.closeSessionless(&context)
+        database.sweepAbandonedWatches(&connections, &context)
+        connections.sweepBacklogs(&context)
+        database.tree.freeDeletedNodes()
+        connections.resumeDelayed(&context)
+
+        // The role may change here, which decides what the rest may do.
+        if let due = peer.deadline, due.milliseconds <= now.monotonicMilliseconds {
+            drive(.deadlinePassed)
+            if isLeading { handOverIfRequested() }
+        }
+        reviewExtensions()
+        if let readOnlyFrom, readOnlyFrom <= now.monotonicMilliseconds { beginReadOnly() }
+
+        // Each of these may use up the epoch's zxids, and so end the leadership.
+        reviewExpiryPause()
+        expireSessions()
+        if isLeading { reap() }
+        if isLeading { settleAudits() }
+    }
+
     /// When the driver is to send `deadlinePassed`, in monotonic milliseconds.
     package var deadline: Int64 {
-        let soon =
-            tree.unfreed.isEmpty && holder.stage != .settled ? .max : now.monotonicMilliseconds + 1
+        // Work that is done in slices goes on at once.
+        let hasSliceLeft = !tree.unfreed.isEmpty || holder.stage == .settled
+        let soon = hasSliceLeft ? now.monotonicMilliseconds + 1 : .max
         let quorum = min(
             min(peer.deadline?.milliseconds ?? .max, readOnlyFrom ?? .max), holdDeadline)
         let due = min(
             min(connections.deadline, database.abandonedWatches.deadline), min(quorum, soon))
+
+        // A leader expires all sessions, and any other member only its local ones.
         let expiryDeadline = sessions.expiryDeadline(applied: tree.lastProcessedZxid, at: now)
         if isLeading {
             // Never return a time in the past: the reaper's deadline may have passed while it
@@ -207,6 +221,7 @@ package struct ServerCore: ~Copyable, Sendable {
     }
 
     mutating func orderSnapshot(rollingLog rollsLog: Bool) {
+        endRun()
         // Without a leader the tree may hold uncommitted transactions, which must not be written to
         // a snapshot (the "dirty snapshot" problem in ZooKeeper's Leader.lead).
         guard peer.role != .looking, snapshotPolicy.begin() else { return }

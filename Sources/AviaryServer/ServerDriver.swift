@@ -22,7 +22,7 @@ final class ServerDriver: Sendable {
         /// For each loop, whether it is scheduled to pass on the disk and peer effects. They
         /// accumulate in `effects` until then.
         var isForwardingDue: [Bool]
-        /// The number of those effects that a loop has been scheduled for.
+        /// The number of those effects, and of writes in the open run, that a loop has been scheduled for.
         var filedCount = 0
         /// For each loop, the connections whose outboxes that loop must drain.
         var listed: [[ConnectionID]]
@@ -377,7 +377,7 @@ final class ServerDriver: Sendable {
         if !state.effects.notices.isEmpty { swap(&wakeUps.notices, &state.effects.notices) }
         if state.areLoopsClosed { return }
         wakeUps.measuresMemory = state.noteMemoryGrowth()
-        let count = state.effects.disk.count + state.effects.peers.count
+        let count = state.effects.disk.count + state.effects.peers.count + state.core.openRunCount
         if exchange(&state.filedCount, with: count) != count {
             let loop = loops.currentIndex ?? loops.mainIndex
             if !exchange(&state.isForwardingDue[loop], with: true) { wakeUps.forwardingLoop = loop }
@@ -481,13 +481,20 @@ final class ServerDriver: Sendable {
     /// the main loop if there is anything for the links.
     ///
     /// This runs after the loop has read every ready socket, so the write requests from all those
-    /// sockets share one wake-up and one fsync.
+    /// sockets share one run, one wake-up and one fsync.
     private func forwardOrders(onLoop loop: Int) {
         var (wakeUps, peers, wakesLog) = (WakeUps(), [StepEffects.Peer](), false)
         state.withLock { state in
             state.isForwardingDue[loop] = false
             let main = loops.mainIndex
-            if loop == main || state.effects.peers.isEmpty {
+
+            // A run that other voters need stays open until the main loop can send it.
+            if loop == main || state.core.voterCount == 1 {
+                state.core.endRun(into: &state.effects)
+            }
+
+            let isForLinks = !state.effects.peers.isEmpty || state.core.openRunCount > 0
+            if loop == main || !isForLinks {
                 swap(&peers, &state.effects.peers)
                 wakesLog = enqueue(exchange(&state.effects.disk, with: []))
                 state.filedCount = 0
@@ -506,7 +513,7 @@ final class ServerDriver: Sendable {
         var byteCount = 0
         // Only an ensemble member needs the byte count, to throttle reads from its leader.
         if isMember {
-            for case .append(let proposal) in orders { byteCount += proposal.bytes.readableBytes }
+            for case .append(let run) in orders { byteCount += run.byteCount }
         }
         return diskQueue.withLock { queue in
             if queue.isStopped { return false }

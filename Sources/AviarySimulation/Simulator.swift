@@ -83,7 +83,10 @@ package final class Simulator {
                 knobs.drawHolding(&limits)
                 knobs.drawClients(&limits)
                 // The seeds that expose each injected bug stay the same.
-                if sabotage == nil { knobs.drawMaintenance(&limits) }
+                if sabotage == nil {
+                    knobs.drawMaintenance(&limits)
+                    knobs.drawRuns(&limits)
+                }
                 knobs.keeperExtensions = seed >= Knobs.firstSeedWithExtensions && seed % 2 == 0
             }
         }
@@ -207,6 +210,7 @@ package final class Simulator {
         case .resume(let index): resume(index)
         case .timer(let index, let life, let due):
             if let server = live(index, life) { timerFired(due, at: server) }
+        case .endRun(let index, let life): if let server = live(index, life) { endRun(of: server) }
         case .disk(let index, let life): if let server = live(index, life) { workDisk(server) }
         case .snapshots(let index, let life):
             if let server = live(index, life) { workSnapshots(server) }

@@ -121,7 +121,7 @@ extension QuorumPeer {
         case snapshotReceived(Zxid, LinkID)
 
         // From the core. `propose` occurs only on a leader.
-        case propose(Proposal)
+        case propose(ProposalRun)
         /// A learner has requested a sync, and all earlier requests have been proposed.
         case answerSync(LinkID)
         /// A client of this leader has asked for a sync, which waits for `nextSyncRound`.
@@ -141,7 +141,7 @@ extension QuorumPeer {
 
     package enum Effect: Hashable, Sendable {
         // Disk, in order.
-        case append(Proposal)
+        case append(ProposalRun)
         /// Move damaged files aside, if not yet done, because a leader has their content. No event
         /// follows.
         case quarantine

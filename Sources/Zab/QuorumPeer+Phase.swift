@@ -67,19 +67,13 @@ extension QuorumPeer.Phase {
         leader?.acknowledgementTimes = AcknowledgementTimes()
     }
 
-    mutating func broadcast(
-        _ proposal: Proposal, at now: Instant, _ durable: inout DurableState
-    ) -> [LinkID]? {
-        leader?.broadcast(proposal, at: now, &durable)
-    }
-
     /// - Returns: whether this server still leads.
     mutating func propose(
-        _ proposal: Proposal, at now: Instant, _ durable: inout DurableState,
+        _ run: ProposalRun, at now: Instant, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) -> Bool {
         precondition(part != .looking && part != .learning, "only a leader proposes")
-        return leader?.propose(proposal, at: now, &durable, into: &effects) ?? false
+        return leader?.propose(run, at: now, &durable, into: &effects) ?? false
     }
 
     /// Passes an event to the current role. Events meant for another role are stale.

@@ -15,6 +15,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     private var lastLink = LinkID(0)
     private var phase = Phase(.idle)
     package private(set) var role = Role.looking
+    /// When `deadlinePassed` is due. It is stored, because the driver asks after every read too.
+    package private(set) var deadline: Instant?
     /// Why this server last stopped leading or following.
     package private(set) var lastStepDownReason: StepDownReason?
     /// An epoch that the next epoch must exceed. A voter reported it after this server had already
@@ -69,17 +71,25 @@ package struct QuorumPeer: ~Copyable, Sendable {
         succession = SuccessionPlanner(settings)
     }
 
-    /// When `deadlinePassed` is due. A previously returned deadline may be obsolete.
-    package var deadline: Instant? {
-        if isAlone { return nil }
-        guard let first = election.deadline else { return phase.deadline }
-        guard let second = phase.deadline else { return first }
-        return min(first, second)
+    package mutating func step(_ event: Event, at now: Instant, into effects: inout [Effect]) {
+        // Runs are the most frequent events, and change neither the role nor the deadline.
+        switch event {
+        case .propose(let run):
+            if phase.propose(run, at: now, &durable, into: &effects) { return }
+        case .forward: return phase.step(event, at: now, &durable, into: &effects)
+        default:
+            prepare(for: event, at: now, into: &effects)
+            phase.step(event, at: now, &durable, into: &effects)
+        }
+
+        settle(at: now, into: &effects)
+        if isAlone { return }
+        let (electing, serving) = (election.deadline, phase.deadline)
+        deadline = electing.map { min($0, serving ?? $0) } ?? serving
     }
 
-    package mutating func step(
-        _ event: Event, at now: Instant, into effects: inout [Effect]
-    ) {
+    /// Handles the part of an event that is the same in every role, before the role sees it.
+    private mutating func prepare(for event: Event, at now: Instant, into effects: inout [Effect]) {
         switch event {
         case .started: start(at: now, into: &effects)
         case .deadlinePassed: deadlinePassed(at: now, into: &effects)
@@ -95,10 +105,6 @@ package struct QuorumPeer: ~Copyable, Sendable {
             adoptMembers(from: notification, of: sender, at: now, into: &effects)
             adoptProposal(from: notification, into: &effects)
             elect(.received(notification, from: sender), at: now, into: &effects)
-        case .propose(let proposal):
-            // Unless the leader steps down, there is nothing to settle.
-            if phase.propose(proposal, at: now, &durable, into: &effects) { return }
-            return settle(at: now, into: &effects)
         case .voterLost(let server): elect(.lost(server), at: now, into: &effects)
         case .voterFound(let server): elect(.found(server), at: now, into: &effects)
         case .handOverRequested(let epoch, let successor):
@@ -113,17 +119,12 @@ package struct QuorumPeer: ~Copyable, Sendable {
         case .snapshotInstalled(let zxid): durable.hasInstalled(zxid)
         default: break
         }
-        phase.step(event, at: now, &durable, into: &effects)
-        settle(at: now, into: &effects)
     }
 
-    /// A fast path for the event `propose` that builds no effects, for all transactions but
-    /// reconfigurations. The caller appends the proposal to the log and sends it.
-    ///
-    /// - Returns: the links to send it on; nil, with nothing changed, if the caller must use the
-    ///   event instead.
-    package mutating func broadcast(_ proposal: Proposal, at now: Instant) -> [LinkID]? {
-        phase.broadcast(proposal, at: now, &durable)
+    /// Whether this server leads, and its epoch has a zxid left after this one. If not, a run must
+    /// end here.
+    package func mayPropose(after zxid: Zxid) -> Bool {
+        phase.part == .leading && zxid.counter < settings.endOfEpoch - 1
     }
 
     package var voterCount: Int { membership.verifier.voters.count }

@@ -34,7 +34,7 @@ struct CoreAllocationTests {
                 $0.writeJute(CountedCore.value)
                 $0.writeInteger(Int32(-1))
             }
-            // What the pool of entries and the tables grow by.
+            // What the runs and the tables grow by.
             precondition(count <= 200, "\(count) allocations for 1000 pipelined writes")
         }
     }
@@ -82,11 +82,12 @@ final class CountedCore {
         let taken = core.statistics.bytesReceived
         let before = aviary_allocation_count()
         core.receive(&input, on: client, at: now, into: &effects)
+        core.endRun(into: &effects)
         let allocations = aviary_allocation_count() - before
         precondition(
             core.statistics.bytesReceived == taken + bytes.readableBytes, "all frames were taken")
-        for case .append(let proposal) in effects.disk {
-            core.step(.persisted(proposal.zxid), at: now, into: &effects)
+        for case .append(let run) in effects.disk {
+            core.step(.persisted(run.last), at: now, into: &effects)
         }
         var replyBytes = 0
         while case let count = core.takeOutbox(of: client, at: now).bytes.readableBytes, count > 0 {

@@ -24,6 +24,8 @@ final class CoreHarness {
     private var areEpochsSaved = false
     /// Whether each request is followed by the disk at once.
     var persistsAtOnce = true
+    /// Whether the open run ends after each step.
+    var endsRuns = true
 
     init(
         _ change: (inout ServerSettings) -> Void = { _ in },
@@ -93,13 +95,15 @@ final class CoreHarness {
 
     /// Notes what the disk is told, and forgets it.
     func carry(_ effects: inout StepEffects) {
+        if endsRuns { core.endRun(into: &effects) }
         for order in effects.disk {
             switch order {
-            case .append(let proposal):
-                unpersisted.append(proposal.zxid)
-                let bytes = Array(proposal.bytes.readableBytesView)
-                var reader = JuteReader(bytes.raw)
-                if let entry = try? LogEntry(from: &reader) { appended.append(entry) }
+            case .append(let run):
+                run.forEachEntry { zxid, bytes in
+                    unpersisted.append(zxid)
+                    var reader = JuteReader(bytes)
+                    if let entry = try? LogEntry(from: &reader) { appended.append(entry) }
+                }
             case .rollLog, .saveSummary, .saveLeaderVoters, .saveMembership, .quarantine,
                 .finishRecovery,
                 .noteEnsembleExists,

@@ -16,7 +16,7 @@ struct FollowerPitfallTests {
     ) throws -> TestClient {
         let client = try #require(harness.connect())
         client.shake(timeout: timeout)
-        guard case .request(let request)? = harness.saidToLeader().last else {
+        guard let request = harness.saidToLeader().last?.forwarded.last else {
             Issue.record("a session is asked for at the leader")
             return client
         }
@@ -145,7 +145,7 @@ struct FollowerPitfallTests {
             }
             MultiHeader.end.write(to: &body)
         }
-        guard case .request(let request)? = harness.saidToLeader().last else {
+        guard let request = harness.saidToLeader().last?.forwarded.last else {
             Issue.record("the leader is asked")
             return
         }
@@ -241,7 +241,7 @@ struct FollowerPitfallTests {
         harness.peers.removeAll()
         let first = one.send(.create) { $0.writeCreate("/one") }
         let second = two.send(.create) { $0.writeCreate("/two") }
-        guard case .request(let asked)? = harness.saidToLeader().first else {
+        guard let asked = harness.saidToLeader().first?.forwarded.first else {
             Issue.record("a write goes to the leader")
             return
         }
@@ -292,7 +292,7 @@ struct FollowerPitfallTests {
         }
         #expect(harness.core.tree.find("/c") != nil)
         for said in harness.saidToLeader() {
-            if case .request = said { Issue.record("a follower asks for nothing by itself") }
+            if case .requests = said { Issue.record("a follower asks for nothing by itself") }
         }
         client.send(.delete) { $0.writeVersion("/c") }
         harness.decide(.delete("/c"), .deleteContainer, session: .none, cxid: 0, zxid: zxid(1, 5))

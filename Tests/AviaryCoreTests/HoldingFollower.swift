@@ -84,12 +84,6 @@ final class HoldingFollower {
 
     /// The xids that were forwarded since the last call.
     func forwardedWrites() -> [Int32] {
-        harness.saidToLeader().compactMap {
-            if case .request(let request) = $0, request.opCode != .sync {
-                request.cxid
-            } else {
-                nil
-            }
-        }
+        harness.saidToLeader().flatMap(\.forwarded).filter { $0.header.opCode != .sync }.map(\.cxid)
     }
 }

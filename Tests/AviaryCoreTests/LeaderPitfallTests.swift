@@ -30,9 +30,8 @@ struct LeaderPitfallTests {
     }
 
     private func proposed(_ said: [LeaderMessage]) -> [LogEntry] {
-        said.compactMap { message in
-            guard case .proposal(_, let bytes) = message else { return nil }
-            var reader = JuteReader(bytes.readableBytesSpan)
+        said.flatMap(\.proposed).compactMap { proposal in
+            var reader = JuteReader(proposal.bytes.readableBytesSpan)
             return try? LogEntry(from: &reader)
         }
     }

@@ -165,7 +165,7 @@ struct PipelineTests {
         var bytes = ByteBuffer()
         TxnHeader(session: .none, cxid: 0, zxid: Zxid(1), time: 0, type: .multi).write(to: &bytes)
         bytes.writeInteger(Int32(10))
-        let count = Proposal(zxid: Zxid(1), bytes: bytes).operationCount
+        let count = ProposalRun(Proposal(zxid: Zxid(1), bytes: bytes)).operationCount
         let due = (1...100).filter { _ in
             policy.isDue(afterAppending: 100, operations: count, nodes: 300)
         }

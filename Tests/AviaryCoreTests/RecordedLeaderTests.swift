@@ -58,7 +58,7 @@ struct RecordedLeaderTests {
             }
             let ours = said(harness, over: LinkID(UInt64(connection.id)))
             #expect(ours == theirs, "on connection \(connection.id)")
-            let proposals = theirs.filter { if case .proposal = $0 { true } else { false } }
+            let proposals = theirs.flatMap(\.proposed)
             transactions = max(transactions, proposals.count)
         }
         #expect(transactions == row.transactions)
@@ -96,7 +96,7 @@ struct RecordedLeaderTests {
             switch message.content {
             case .vote(let vote): harness.step(.quorum(.vote(vote, from: message.sender)))
             case .fromLearner(let said):
-                if case .request(let request) = said {
+                if let request = said.forwarded.first {
                     harness.now.wallMilliseconds = clock(of: request, at: time, in: recording)
                 }
                 let before = harness.peers.count
@@ -115,7 +115,9 @@ struct RecordedLeaderTests {
         of request: ForwardedRequest, at time: Int64, in recording: Recording
     ) -> Int64 {
         for message in recording.messages where message.time >= time {
-            guard case .fromLeader(.proposal(_, let bytes)) = message.content else { continue }
+            guard case .fromLeader(let said) = message.content,
+                let bytes = said.proposed.first?.bytes
+            else { continue }
             var reader = JuteReader(bytes.readableBytesSpan)
             if let header = try? LogEntry(from: &reader).header, header.session == request.session,
                 header.cxid == request.cxid

@@ -94,7 +94,8 @@ struct QuorumGoldenTests {
                 #expect(info?.protocolVersion == LearnerInfo.currentProtocol)
             case .ackEpoch(_, let epoch):
                 #expect(epoch == (message.fields["currentEpoch"] as? Int).map(Int32.init))
-            case .request(let request):
+            case .requests(let run):
+                let request = try #require(run.requests.first)
                 #expect(request.session.description == message.fields["session"] as? String)
                 #expect(request.cxid == (message.fields["cxid"] as? Int).map(Int32.init))
                 #expect(request.type == (message.fields["op"] as? Int).map(Int32.init))
@@ -117,12 +118,13 @@ struct QuorumGoldenTests {
         var count = 0
         for message in QuorumRecording.messages where message.isPacket && message.isFromLeader {
             let packet = try #require(try firstPacket(in: message.bytes))
-            let entry: ByteBuffer
-            switch try packet.leaderMessage {
-            case .proposal(_, let data), .inform(_, let data), .informAndActivate(_, _, let data):
-                entry = data
-            default: continue
-            }
+            let data: ByteBuffer? =
+                switch try packet.leaderMessage {
+                case .proposals(let run), .informs(let run): Array(run).first?.bytes
+                case .informAndActivate(_, _, let data): data
+                default: nil
+                }
+            guard let entry = data else { continue }
             var reader = JuteReader(entry.readableBytesSpan)
             let decoded = try LogEntry(from: &reader)
             #expect(decoded.header.zxid == packet.zxid)

@@ -469,12 +469,9 @@ struct LeaderTests {
     }
 
     private func proposals(in effects: [QuorumPeer.Effect]) -> [UInt32] {
-        effects.compactMap {
-            if case .sendToLearner(.proposal(let zxid, _), LinkID(11)) = $0 {
-                zxid.counter
-            } else {
-                nil
-            }
+        effects.flatMap { effect -> [UInt32] in
+            guard case .sendToLearner(let message, LinkID(11)) = effect else { return [] }
+            return message.proposed.map(\.zxid.counter)
         }
     }
 

@@ -1,5 +1,6 @@
 import AviaryWire
 import NIOCore
+import TestSupport
 
 @testable import Zab
 
@@ -104,7 +105,17 @@ extension LeaderMessage {
     }
 }
 
+extension QuorumPeer.Event {
+    static func propose(_ proposal: Proposal) -> Self { .propose(ProposalRun(proposal)) }
+}
+
+extension ProposalHistory {
+    mutating func append(_ proposal: Proposal) { append(ProposalRun(proposal)) }
+}
+
 extension QuorumPeer.Effect {
+    static func append(_ proposal: Proposal) -> Self { .append(ProposalRun(proposal)) }
+
     /// The same as ZooKeeper knows it; nil if it knows nothing like it.
     var known: QuorumPeer.Effect? {
         switch self {

@@ -80,11 +80,8 @@ struct PitfallTests {
         _ = bench.meet(2, link: 20)
         bench.step(.epochsSaved)
         _ = bench.fromLearner(.ackEpoch(lastZxid: zxid(1, 1), currentEpoch: 1), link: 20)
-        let given = bench.effects.compactMap { effect -> Proposal? in
-            guard case .sendToLearner(.proposal(let zxid, let bytes), _) = effect else {
-                return nil
-            }
-            return Proposal(zxid: zxid, bytes: bytes)
+        let given = bench.effects.flatMap { effect -> [Proposal] in
+            if case .sendToLearner(let message, _) = effect { message.proposed } else { [] }
         }
         #expect(given == Array(all[1...]))
     }

@@ -14,13 +14,12 @@ extension AuditTracker {
             Request(session: connection.session, xid: xid, author: author, change: change))
     }
 
-    /// Appends the audit tag to a transaction that is about to be proposed.
+    /// The audit tag of a transaction that is about to be proposed.
     func tag(
-        _ entry: inout ByteBuffer, of body: borrowing WriteBody, from origin: Origin,
-        _ known: KnownDigests, applied: Zxid
-    ) {
+        of body: borrowing WriteBody, from origin: Origin, _ known: KnownDigests, applied: Zxid
+    ) -> AuditTag? {
         let (author, _) = Self.describe(body.code, body.reader, by: origin.identities, known)
-        tag(author, from: origin.link, applied: applied)?.write(to: &entry)
+        return tag(author, from: origin.link, applied: applied)
     }
 
     private static func describe(

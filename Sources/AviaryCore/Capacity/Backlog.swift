@@ -11,6 +11,8 @@ struct Backlog<Element: Sendable>: ~Copyable, Sendable {
 
     mutating func append(_ element: consuming Element) { elements.append(consume element) }
 
+    mutating func prepend(_ element: consuming Element) { elements.prepend(consume element) }
+
     /// Removes and returns the first element if it satisfies the predicate.
     @discardableResult @inline(__always)
     mutating func popFirst(if isWanted: (borrowing Element) -> Bool = { _ in true }) -> Element? {
@@ -40,10 +42,6 @@ struct Backlog<Element: Sendable>: ~Copyable, Sendable {
             if !isUnwanted(element) { elements.append(element) }
         }
         if elements.isEmpty { releaseSpareCapacity() }
-    }
-
-    mutating func updateAll(_ update: (inout Element) -> Void) {
-        for index in elements.indices { update(&elements[index]) }
     }
 
     /// Releases excess capacity, since a deque never shrinks by itself.

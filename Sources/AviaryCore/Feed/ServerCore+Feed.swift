@@ -25,7 +25,7 @@ extension ServerCore {
             if peer.nextSyncRound > 0 { drive(.confirmLeadership) }
         } else if isLearner, feedSync.begin(at: time) {
             forwarded.syncs.append(.feed)
-            drive(.forward(.request(ForwardedRequest(syncing: .none, cxid: FeedSync.cxid))))
+            send(ForwardedRequest(syncing: .none, cxid: FeedSync.cxid))
         }
         feedSync.completeOnLeader(at: tree.lastProcessedZxid, confirmedRound: peer.confirmedRound)
     }

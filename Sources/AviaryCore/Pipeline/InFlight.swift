@@ -1,163 +1,140 @@
 import AviaryWire
-import DequeModule
 import NIOCore
 import Zab
 
-/// A write or a sync that waits for its commit.
-struct InFlight: Sendable {
-    enum Work: Sendable {
-        /// An encoded transaction. A local client's multi keeps its `WriteBody.requestedCodes`.
-        case transaction(ByteBuffer, requestedCodes: [Int: OpCode]?)
-        /// A sync. A leader answers it only after a quorum has acknowledged the leadership
-        /// confirmation round `round`, or a later transaction.
-        case sync(path: ByteString?, round: Int64 = 0)
-        /// A client, here or at a learner, is waiting to learn whether its session is valid.
-        case revalidation(of: SessionID, isValid: Bool, over: LinkID?, round: Int64 = 0)
-    }
-
+/// The transactions that are proposed but not committed, and the requests that wait for them. Each of
+/// its queues is in zxid order.
+struct InFlight: ~Copyable, Sendable {
     /// The recipient of the reply, and the reply's format.
     struct Caller: Sendable {
         /// The op code of the request, which decides the form of the reply.
-        var request: OpCode
+        let request: OpCode
         let xid: Int32
         /// The requester's connection; nil unless a client of this server sent the request.
-        var connection: ConnectionID?
-        var arrivedAt: Int64
-    }
-
-    let zxid: Zxid
-    let work: Work
-    var caller: Caller
-
-    /// The session of a transaction or a revalidation.
-    var session: SessionID? {
-        switch work {
-        case .transaction(let bytes, _):
-            bytes.getInteger(at: bytes.readerIndex, as: Int64.self).map { SessionID($0) }
-        case .revalidation(let session, _, _, _): session
-        case .sync: nil
-        }
-    }
-
-    /// Whether the request can be answered. It need not wait for its confirmation round once a
-    /// later transaction is committed.
-    func isDecided(committed: Zxid, confirmedRound: Int64) -> Bool {
-        guard zxid == committed else { return zxid < committed }
-        switch work {
-        case .sync(_, let round), .revalidation(_, _, _, let round): return round <= confirmedRound
-        case .transaction: return true
-        }
-    }
-}
-
-/// The requests that a learner has forwarded to its leader and that are still pending, in order.
-///
-/// The leader answers a write by committing it, so the requester is found by session and cxid.
-/// Source: CommitProcessor and FollowerZooKeeperServer.pendingSyncs, ZooKeeper 3.9.5.
-struct ForwardedRequests: ~Copyable, Sendable {
-    struct Write: Sendable {
-        let session: SessionID
-        /// The client's xid; 0 for a createSession.
-        let cxid: Int32
-        let request: OpCode
-        /// See `WriteBody.requestedCodes`.
-        let requestedCodes: [Int: OpCode]?
-        /// The requester's connection; nil for the upgrade of a local session, which has no reply.
         let connection: ConnectionID?
         let arrivedAt: Int64
     }
 
-    /// A client of this server, or an observer that uses this server as its observer master.
-    enum Requester: Sendable {
-        case client(ConnectionID)
-        case observer(LinkID)
+    /// A write of one of this leader's own clients.
+    struct Write: Sendable {
+        let zxid: Zxid
+        let caller: Caller
+        /// See `WriteBody.requestedCodes`.
+        let requestedCodes: [Int: OpCode]?
     }
 
-    /// Who is waiting for the answer to a sync.
-    enum Sync: Sendable {
-        case client(InFlight)
-        case observer(LinkID)
-        /// All held connections.
-        case holder
-        /// Continuous backups.
-        case feed
+    /// A request that has no transaction, and waits for those up to a zxid.
+    struct Barrier: Sendable {
+        enum Work: Sendable {
+            case sync(path: ByteString?)
+            /// A client, here or at a learner, is waiting to learn whether its session is valid.
+            case revalidation(of: SessionID, isValid: Bool, over: LinkID?)
+        }
+
+        var zxid = Zxid.zero
+        /// The round in which a quorum must have confirmed this leader.
+        var round: Int64 = 0
+        let work: Work
+        let caller: Caller
+
+        /// Whether the request can be answered. It need not wait for its confirmation round once a
+        /// later transaction is committed.
+        func isDecided(committed: Zxid, confirmedRound: Int64) -> Bool {
+            zxid < committed || zxid == committed && round <= confirmedRound
+        }
     }
 
-    struct Revalidation: Sendable {
-        let session: SessionID
-        let requester: Requester
+    struct Run: Sendable {
+        var proposals: ProposalRun
+        /// When the run was proposed, or arrived from the leader; in monotonic milliseconds.
+        let since: Int64
     }
 
+    /// No run is empty.
+    private var runs = Backlog<Run>()
     private var writes = Backlog<Write>()
-    var syncs = Backlog<Sync>()
-    private var revalidations: Deque<Revalidation> = []
-    /// Sessions that observers reported as active, for the next reply to the leader's ping.
-    var touched: [SessionID: SessionTouch] = [:]
-    /// The connection or observer that last resumed each session through this server. It is tracked
-    /// here because the leader cannot distinguish this server from its observers.
-    var owners: [SessionID: Requester] = [:]
+    private var barriers = Backlog<Barrier>()
+    private var transactionCount = 0
 
-    var count: Int { writes.count + syncs.count }
+    /// The number of transactions and barriers.
+    var count: Int { transactionCount + barriers.count }
 
-    mutating func add(_ write: Write) { writes.append(write) }
-
-    mutating func add(_ revalidation: Revalidation) { revalidations.append(revalidation) }
-
-    /// Removes and returns the oldest write if it is the one that produced this transaction.
-    mutating func claim(_ header: TxnHeader) -> Write? {
-        writes.popFirst { $0.session == header.session && $0.cxid == header.cxid }
+    /// When the oldest of them arrived, in monotonic milliseconds.
+    var waitingSince: Int64? {
+        [barriers.first?.caller.arrivedAt, runs.first?.since].compactMap { $0 }.min()
     }
 
-    func hasMoved(_ session: SessionID, from link: LinkID) -> Bool {
-        switch owners[session] {
-        case .client: true
-        case .observer(let owner): owner != link
-        case nil: false
-        }
+    func hasTransaction(where isWanted: (TxnHeader) -> Bool) -> Bool {
+        runs.contains { $0.proposals.hasHeader(where: isWanted) }
     }
 
-    /// The sessions that were active on this server and on its observers.
-    mutating func takeTouched(with own: [SessionTouch]) -> [SessionTouch] {
-        if touched.isEmpty { return own }
-        for touch in own { touched[touch.session] = touch }
-        defer { touched.removeAll(keepingCapacity: true) }
-        return touched.values.sorted { $0.session < $1.session }
+    func hasRevalidation(of session: SessionID) -> Bool {
+        barriers.contains { if case .revalidation(session, _, _) = $0.work { true } else { false } }
     }
 
-    /// Removes the oldest pending revalidation of a session, and returns its requester.
-    mutating func takeRevalidation(of session: SessionID) -> Requester? {
-        guard let index = revalidations.firstIndex(where: { $0.session == session }) else {
-            return nil
-        }
-        return revalidations.remove(at: index).requester
+    // MARK: Adding
+
+    mutating func append(_ run: ProposalRun, at time: Int64) {
+        transactionCount += run.count
+        runs.append(Run(proposals: run, since: time))
+    }
+
+    mutating func append(_ write: Write) { writes.append(write) }
+
+    mutating func append(_ barrier: Barrier) { barriers.append(barrier) }
+
+    // MARK: Committing
+
+    /// The committed part of the oldest run; nil if it has none.
+    mutating func popRun(committed: Zxid) -> Run? {
+        guard var rest = runs.popFirst(if: { $0.proposals.first <= committed }) else { return nil }
+        let proposals = rest.proposals.removeFirst(rest.proposals.count(upTo: committed))
+        let since = rest.since
+        if !rest.proposals.isEmpty { runs.prepend(rest) }
+
+        transactionCount -= proposals.count
+        return Run(proposals: proposals, since: since)
+    }
+
+    /// The oldest barrier, if it meets a condition.
+    @inline(__always)
+    mutating func popBarrier(if isWanted: (borrowing Barrier) -> Bool) -> Barrier? {
+        barriers.isEmpty ? nil : barriers.popFirst(if: isWanted)
+    }
+
+    /// The local client's write that became this transaction, if there is one.
+    @inline(__always)
+    mutating func popWrite(of zxid: Zxid) -> Write? { writes.popFirst { $0.zxid == zxid } }
+
+    // MARK: Changes of role
+
+    /// Forgets who is waiting. The transactions stay, since a later leader may commit them.
+    mutating func abandonCallers() {
+        writes.removeAll()
+        barriers.removeAll()
+    }
+
+    mutating func truncate(after zxid: Zxid) {
+        writes.removeAll { $0.zxid > zxid }
+        barriers.removeAll { $0.zxid > zxid }
+
+        // The cut may fall inside a run.
+        var kept: [Run] = []
+        while let run = popRun(committed: zxid) { kept.append(run) }
+        runs.removeAll()
+        transactionCount = 0
+        for run in kept { append(run.proposals, at: run.since) }
     }
 }
 
-extension InFlight.Caller {
-    /// The caller of a transaction that this learner forwarded.
-    init(_ committed: Self, _ write: ForwardedRequests.Write) {
-        self = committed
-        request = write.request
-        connection = write.connection
-        arrivedAt = write.arrivedAt
-    }
-}
-
-extension ForwardedRequest {
-    /// The op code that the client sent; nil if it is unknown.
-    var opCode: OpCode? { type == Self.extendedMultiType ? .multi : OpCode(rawValue: type) }
-
-    init(syncing session: SessionID, cxid: Int32 = 0) {
-        var body = ByteBuffer()
-        body.writeJute(Path.root.bytes)
-        self.init(
-            session: session, cxid: cxid, type: OpCode.sync.rawValue, body: body.readableBytesSpan,
-            identities: nil)
-    }
-
-    init(creating session: SessionID, timeoutMilliseconds: Int32) {
-        self.init(
-            session: session, cxid: 0, type: OpCode.createSession.rawValue,
-            body: ByteBuffer(integer: timeoutMilliseconds).readableBytesSpan, identities: nil)
+extension ProposalRun {
+    /// Whether one of the transactions meets a condition. An unreadable header meets none.
+    func hasHeader(where isWanted: (TxnHeader) -> Bool) -> Bool {
+        var isFound = false
+        forEachEntry { _, entry in
+            var reader = JuteReader(entry)
+            if let header = try? TxnHeader(from: &reader), isWanted(header) { isFound = true }
+        }
+        return isFound
     }
 }

@@ -28,16 +28,18 @@ struct LearnerWindows: Sendable {
 
     init(limit: Int) { self.limit = limit }
 
-    /// - Returns: false if the message has to wait; `next` returns it later.
-    mutating func admits(_ message: LearnerMessage, over link: LinkID, committed: Zxid) -> Bool {
+    /// Whether a learner's next message may be taken now, without overtaking any that wait.
+    mutating func isOpen(_ link: LinkID, committed: Zxid) -> Bool {
         let index = index(of: link)
-        if windows[index].waiting.isEmpty, windows[index].isOpen(limit: limit, committed: committed)
-        {
-            return true
-        }
+        return windows[index].waiting.isEmpty
+            && windows[index].isOpen(limit: limit, committed: committed)
+    }
+
+    /// Keeps a message until `next` returns it.
+    mutating func postpone(_ message: LearnerMessage, over link: LinkID) {
+        let index = index(of: link)
         windows[index].waiting.append(message)
         waitingCount += 1
-        return false
     }
 
     /// Counts a request against its learner's window until this zxid is committed.

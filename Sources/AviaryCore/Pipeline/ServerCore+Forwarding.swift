@@ -7,18 +7,22 @@ import Zab
 ///
 /// Source: FollowerRequestProcessor, CommitProcessor and Learner.validateSession, ZooKeeper 3.9.5.
 extension ServerCore {
-    /// Forwards a write, createSession or closeSession to the leader.
-    mutating func forward(
-        _ request: ForwardedRequest, requestedCodes: [Int: OpCode]? = nil,
-        for connection: ConnectionID?
-    ) {
-        guard let code = request.opCode else { return }
+    /// Forwards a createSession or a closeSession that this server has made up.
+    mutating func forward(_ request: ForwardedRequest, for connection: ConnectionID?) {
+        guard let code = request.header.opCode else { return }
         forwarded.add(
             ForwardedRequests.Write(
-                session: request.session, cxid: request.cxid, request: code,
-                requestedCodes: requestedCodes,
+                session: request.session, cxid: request.cxid, request: code, requestedCodes: nil,
                 connection: connection, arrivedAt: now.monotonicMilliseconds))
-        drive(.forward(.request(request)))
+        send(request)
+    }
+
+    mutating func send(_ request: ForwardedRequest) { send(request.header, body: request.body) }
+
+    /// Adds a request to the open run.
+    private mutating func send(_ request: borrowing RequestRun.Header, body: RawSpan) {
+        forwarded.unsent.append(request, body: body)
+        if forwarded.unsent.byteCount >= settings.maximumRunBytes { endRun() }
     }
 
     /// Forwards a client's write. The leader validates it, and rejects it if it is malformed.
@@ -27,6 +31,15 @@ extension ServerCore {
         reply: inout ByteBuffer
     ) {
         let body = reader.span(reader.position..<reader.position + reader.remaining)
+        let session = connections[slot].session
+        if code == .sync {
+            let request = ForwardedRequest(
+                session: session, cxid: header.xid, type: code.rawValue, body: body,
+                identities: connections[slot].identities)
+            return forwardSync(request, reader, on: slot, reply: &reply)
+        }
+
+        // The reply to Keeper's extensions has a form that the transaction does not show.
         var (type, removalBytes) = (code.rawValue, 0)
         var requestedCodes: [Int: OpCode]?
         if code == .multi || code == .removeRecursive,
@@ -37,16 +50,18 @@ extension ServerCore {
             requestedCodes = write.requestedCodes
             removalBytes = tree.expectedRemovalBytes(write, settings)
         }
-        let request = ForwardedRequest(
-            session: connections[slot].session, cxid: header.xid, type: type, body: body,
-            identities: connections[slot].identities)
-        if code == .sync {
-            forwardSync(request, reader, on: slot, reply: &reply)
-            return
-        }
+
         if code == .closeSession { connections[slot].phase = .ending }
         awaitTransaction(header.xid, code, reader, removalBytes: removalBytes, on: slot)
-        forward(request, requestedCodes: requestedCodes, for: connections[slot].id)
+        forwarded.add(
+            ForwardedRequests.Write(
+                session: session, cxid: header.xid, request: code, requestedCodes: requestedCodes,
+                connection: connections[slot].id, arrivedAt: now.monotonicMilliseconds))
+
+        let request = RequestRun.Header(
+            session: session, cxid: header.xid, type: type, identities: connections[slot].identities
+        )
+        send(request, body: body)
     }
 
     private mutating func forwardSync(
@@ -58,13 +73,13 @@ extension ServerCore {
             return
         }
         awaitLeader(body, cost: request.body.byteCount, on: slot)
-        let waiting = InFlight(
-            zxid: .zero, work: .sync(path: sync.path),
+        let waiting = InFlight.Barrier(
+            work: .sync(path: sync.path),
             caller: InFlight.Caller(
                 request: .sync, xid: request.cxid, connection: connections[slot].id,
                 arrivedAt: now.monotonicMilliseconds))
         forwarded.syncs.append(.client(waiting))
-        drive(.forward(.request(request)))
+        send(request)
     }
 
     /// Asks the leader whether a reconnecting client's session is still valid.
@@ -90,8 +105,8 @@ extension ServerCore {
         case .sync:
             switch forwarded.syncs.popFirst() {
             case .client(let sync):
-                if case .sync(let path, _) = sync.work { completeSync(of: path, for: sync.caller) }
-                if case .revalidation(let session, _, _, _) = sync.work {
+                if case .sync(let path) = sync.work { completeSync(of: path, for: sync.caller) }
+                if case .revalidation(let session, _, _) = sync.work {
                     answerRevalidation(
                         of: session, isValid: tree.sessions[session] != nil,
                         for: sync.caller.connection, over: nil)
@@ -132,13 +147,13 @@ extension ServerCore {
     /// cannot wait for the session's pending transactions itself. The leader answers the sync only
     /// after committing them.
     private mutating func confirmAfterSync(_ session: SessionID, for id: ConnectionID) {
-        let waiting = InFlight(
-            zxid: .zero, work: .revalidation(of: session, isValid: true, over: nil),
+        let waiting = InFlight.Barrier(
+            work: .revalidation(of: session, isValid: true, over: nil),
             caller: InFlight.Caller(
                 request: .createSession, xid: 0, connection: id,
                 arrivedAt: now.monotonicMilliseconds))
         forwarded.syncs.append(.client(waiting))
-        drive(.forward(.request(ForwardedRequest(syncing: session))))
+        send(ForwardedRequest(syncing: session))
     }
 
     /// Relays an observer's message to the leader, which treats the observer's clients as ours.
@@ -146,16 +161,12 @@ extension ServerCore {
     /// Source: ObserverMaster.processLearnerRequest and FollowerZooKeeperServer, ZooKeeper 3.9.5.
     mutating func relay(_ message: LearnerMessage, from link: LinkID) {
         switch message {
-        case .request(let request):
-            if forwarded.hasMoved(request.session, from: link) {
-                // Disconnect the observer. Only the leader can reject a single request, and without
-                // a reply the observer would block.
-                context.effects.notices.append(
-                    .quorum(.disconnectedLearner(nil, link, .sessionMoved(request.session))))
-                context.effects.peers.append(.disconnectLearner(link))
-                return drive(.learnerLost(link))
+        case .requests(var run):
+            takeRequests(of: &run) { core, request, body in
+                core.relay(request, body: body, from: link)
+                return true
             }
-            if request.type == OpCode.sync.rawValue { forwarded.syncs.append(.observer(link)) }
+            return
         case .revalidate(let session, _):
             beginRevalidation(of: session, for: .observer(link))
         case .reclaim(let touched, _):
@@ -166,5 +177,20 @@ extension ServerCore {
         default: return
         }
         drive(.forward(message))
+    }
+
+    private mutating func relay(
+        _ request: borrowing RequestRun.Header, body: RawSpan, from link: LinkID
+    ) {
+        if forwarded.hasMoved(request.session, from: link) {
+            // Disconnect the observer. Only the leader can reject a single request, and without
+            // a reply the observer would block.
+            context.effects.notices.append(
+                .quorum(.disconnectedLearner(nil, link, .sessionMoved(request.session))))
+            context.effects.peers.append(.disconnectLearner(link))
+            return drive(.learnerLost(link))
+        }
+        if request.type == OpCode.sync.rawValue { forwarded.syncs.append(.observer(link)) }
+        send(request, body: body)
     }
 }

@@ -7,7 +7,10 @@ import Zab
 /// Source: LearnerHandler.run and LeaderZooKeeperServer, ZooKeeper 3.9.5.
 extension ServerCore {
     mutating func receive(_ message: LearnerMessage, from server: ServerID, over link: LinkID) {
-        if case .request = message {} else { noteExtensions(in: message, from: server, over: link) }
+        if case .requests = message {
+        } else {
+            noteExtensions(in: message, from: server, over: link)
+        }
         if isLearner { return relay(message, from: link) }
         // An earlier message from the same socket read may have caused a step-down.
         guard isLeading else { return }
@@ -17,12 +20,28 @@ extension ServerCore {
             if settings.audits { audits.confirm(zxid, by: writer, over: link) }
         case .ping(_, let touched):
             for touch in touched { sessions.touch(touch.session, at: now) }
+        case .requests(var run):
+            takeRequests(of: &run) { core, request, body in
+                // The window may close inside the run, and the leader may run out of zxids.
+                let committed = core.tree.lastProcessedZxid
+                guard core.isLeading, core.learnerWindows.isOpen(link, committed: committed) else {
+                    return false
+                }
+                core.take(request, body: body, over: link)
+                return true
+            }
+            // The rest waits one by one, so that the learners take turns.
+            while isLeading, let request = run.splitFirst() {
+                learnerWindows.postpone(.requests(request), over: link)
+            }
         // Requests from a session's earlier connection may be waiting on this link. They would become
         // valid again if a revalidation or a reclaim overtook them.
-        case .request, .revalidate, .reclaim:
-            if learnerWindows.admits(message, over: link, committed: tree.lastProcessedZxid) {
-                take(message, over: link)
-            } else if case .revalidate(let session, _) = message {
+        case .revalidate, .reclaim:
+            if learnerWindows.isOpen(link, committed: tree.lastProcessedZxid) {
+                return take(message, over: link)
+            }
+            learnerWindows.postpone(message, over: link)
+            if case .revalidate(let session, _) = message {
                 sessions.touch(session, at: now)
             } else if case .reclaim(let list, _) = message {
                 for held in list { sessions.touch(held.session, at: now) }
@@ -42,9 +61,11 @@ extension ServerCore {
 
     private mutating func take(_ message: LearnerMessage, over link: LinkID) {
         switch message {
-        case .request(let request):
-            take(request, over: link)
-            learnerWindows.charge(request.body.byteCount, to: link, until: pipeline.lastProposed)
+        case .requests(var run):
+            takeRequests(of: &run) { core, request, body in
+                core.take(request, body: body, over: link)
+                return true
+            }
         case .reclaim(let list, let applied):
             sessions.reclaim(list, for: link, applied: applied, at: now)
         case .revalidate(let session, let timeout):
@@ -60,10 +81,19 @@ extension ServerCore {
         }
     }
 
+    private mutating func take(
+        _ request: borrowing RequestRun.Header, body: RawSpan, over link: LinkID
+    ) {
+        process(request, body: body, over: link)
+        learnerWindows.charge(body.byteCount, to: link, until: pipeline.lastProposed)
+    }
+
     /// Processes a forwarded request. Every request except a sync becomes a transaction, even a
     /// rejected request, because the learner waits for a commit (docs/conformance/pitfalls.md,
     /// H.29).
-    private mutating func take(_ request: ForwardedRequest, over link: LinkID) {
+    private mutating func process(
+        _ request: borrowing RequestRun.Header, body record: RawSpan, over link: LinkID
+    ) {
         let code = request.opCode
         let origin = Origin(
             session: request.session, identities: request.identities ?? [], xid: request.cxid,
@@ -83,7 +113,7 @@ extension ServerCore {
             return
         }
         if code == .createSession {
-            createSession(request, over: link, for: origin)
+            createSession(record, over: link, for: origin)
             return
         }
         if let error = sessions.refusal(of: request.session, over: link, &context) {
@@ -97,7 +127,7 @@ extension ServerCore {
         }
         do throws(WireError) {
             let body = try WriteBody(
-                code, JuteReader(request.body),
+                code, JuteReader(record),
                 allowsExtensions: request.type != OpCode.multi.rawValue)
             submit(body, for: origin)
             if body.usesExtensions {
@@ -109,17 +139,15 @@ extension ServerCore {
         }
     }
 
-    private mutating func createSession(
-        _ request: ForwardedRequest, over link: LinkID, for origin: Origin
-    ) {
-        var reader = JuteReader(request.body)
-        guard let timeout = try? reader.readInt(), timeout > 0, request.session != .none else {
+    private mutating func createSession(_ record: RawSpan, over link: LinkID, for origin: Origin) {
+        var reader = JuteReader(record)
+        guard let timeout = try? reader.readInt(), timeout > 0, origin.session != .none else {
             proposeError(.marshallingError, .createSession, for: origin)
             return
         }
-        sessions.add(request.session, timeoutMilliseconds: timeout, of: link, at: now)
+        sessions.add(origin.session, timeoutMilliseconds: timeout, of: link, at: now)
         propose(
             .createSession(timeoutMilliseconds: timeout), as: .createSession,
-            session: request.session, xid: request.cxid, for: nil)
+            session: origin.session, xid: origin.xid, for: nil)
     }
 }

@@ -85,18 +85,22 @@ extension ServerCore {
 
     /// Passes an event to the quorum peer, and executes the resulting effects.
     mutating func drive(_ event: QuorumPeer.Event) {
+        endRun()
         if case .learnerLost(let link) = event { forgetLearner(link) }
         var ordered = spareEffects.popLast() ?? []
         peer.step(
             event, at: Instant(milliseconds: now.monotonicMilliseconds), into: &ordered)
-        var isSnapshotDue = false
+
         // Pop from the end: iterating would copy each effect and retain its payload.
         if ordered.count > 1 { ordered.reverse() }
+        var isSnapshotDue = false
         while !ordered.isEmpty {
+            // The previous effect may have delivered requests.
+            endRun()
             switch ordered.removeLast() {
-            case .append(let proposal):
-                if !isLeading { pipeline.awaitCommit(of: proposal, isInStep: isInStep, &context) }
-                if log(proposal) { isSnapshotDue = true }
+            case .append(let run):
+                if !isLeading { pipeline.awaitCommit(of: run, isInStep: isInStep, &context) }
+                if log(run) { isSnapshotDue = true }
             case .commit(let zxid), .adopt(let zxid): commit(upTo: zxid)
             case .startEpoch(let zxid):
                 pipeline.startEpoch(zxid)
@@ -129,6 +133,7 @@ extension ServerCore {
                 context.pass(on: other, database.tree)
             }
         }
+
         let isLarge = ordered.capacity * MemoryLayout<QuorumPeer.Effect>.stride > Capacity.bytesKept
         if !isLarge { spareEffects.append(consume ordered) }
         if isSnapshotDue { orderSnapshot(rollingLog: true) }
@@ -141,14 +146,14 @@ extension ServerCore {
     }
 
     /// - Returns: whether a snapshot is due.
-    mutating func log(_ proposal: Proposal) -> Bool {
-        context.effects.disk.append(.append(proposal))
-        context.load.syncs.noteAppended(proposal.zxid, at: now.monotonicMilliseconds)
-        if snapshotPolicy.rollsEarly(afterAppending: proposal.bytes.readableBytes) {
+    private mutating func log(_ run: ProposalRun) -> Bool {
+        context.effects.disk.append(.append(run))
+        context.load.syncs.noteAppended(run.last, at: now.monotonicMilliseconds)
+        if snapshotPolicy.rollsEarly(afterAppending: run.byteCount) {
             context.effects.disk.append(.rollLog)
         }
         return snapshotPolicy.isDue(
-            afterAppending: proposal.bytes.readableBytes, operations: proposal.operationCount,
+            afterAppending: run.byteCount, transactions: run.count, operations: run.operationCount,
             nodes: tree.nodeCount)
     }
 
@@ -227,7 +232,7 @@ extension ServerCore {
     /// Closes all connections. Their pending writes may or may not commit; clients learn the
     /// outcome after reconnecting.
     mutating func abandonClients(_ reason: HoldFailure) {
-        pipeline.abandonCallers()
+        pipeline.inFlight.abandonCallers()
         holder.end()
         for slot in connections.slotsInUse {
             connections.close(slot, .roleChanged(reason), &context)

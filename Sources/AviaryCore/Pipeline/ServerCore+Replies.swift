@@ -28,7 +28,6 @@ extension ServerCore {
             core.connections[slot].writeResult(
                 caller, header.zxid, result, of: record, to: &reply, &core.context)
         }
-        if header.type == .closeSession { sessionEnded(header.session) }
     }
 
     mutating func completeSync(of path: ByteString?, for caller: InFlight.Caller) {

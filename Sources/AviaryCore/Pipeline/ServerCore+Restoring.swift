@@ -21,6 +21,7 @@ extension ServerCore {
         guard !isMember, isLeading, tree.lastProcessedZxid > pipeline.lastProposed else {
             return false
         }
+        endRun()
         peer = QuorumPeer(alone: settings.server, lastZxid: tree.lastProcessedZxid)
         changed(to: .looking)
         incomingTree = consume tree

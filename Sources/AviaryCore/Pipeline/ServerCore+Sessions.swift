@@ -108,7 +108,7 @@ extension ServerCore {
             request: .createSession, xid: 0, connection: connection,
             arrivedAt: now.monotonicMilliseconds)
         pipeline.appendBarrier(
-            .revalidation(of: id, isValid: isValid, over: link, round: round), for: caller)
+            .revalidation(of: id, isValid: isValid, over: link), round: round, for: caller)
     }
 
     mutating func answerRevalidation(
@@ -147,7 +147,8 @@ extension ServerCore {
     mutating func reviewExpiryPause() {
         let overdue = now.monotonicMilliseconds - settings.tickTimeMilliseconds / 2
         let isStalled =
-            isStorageStalled && (voterCount == 1 || pipeline.waitingSince ?? .max <= overdue)
+            isStorageStalled
+            && (voterCount == 1 || pipeline.inFlight.waitingSince ?? .max <= overdue)
         sessions.setExpiry(isPaused: isStalled, at: now)
     }
 

@@ -16,22 +16,27 @@ extension ServerCore {
         let session = connections[slot].session
         let connection = connections[slot].id
         let reader = reader
-        if connections.throttle.isTooLarge(
-            reader.remaining, limit: settings.largeRequestMaximumBytes)
-        {
+
+        let largeRequestLimit = settings.largeRequestMaximumBytes
+        if connections.throttle.isTooLarge(reader.remaining, limit: largeRequestLimit) {
             context.statistics.largeRequestsRejected += 1
-            connections.close(
-                slot, .largeRequests(limit: settings.largeRequestMaximumBytes), &context)
+            connections.close(slot, .largeRequests(limit: largeRequestLimit), &context)
             return
         }
+
+        // No other member knows a local session, so this one closes, refuses or upgrades it.
         if makesLocalSessions && sessions[session]?.isLocal == true {
             let isEnsembles = localWrite(header, code, reader, on: slot, reply: &reply)
             guard isEnsembles else { return }
         }
+
+        // Only the leader knows the outstanding changes, and which connection owns a session.
         if isLearner {
             forwardWrite(header, code, reader, on: slot, reply: &reply)
             return
         }
+
+        // A write from a session's earlier connection must not run after those from its current one.
         guard let state = sessions[session], !state.isClosing else {
             refuse(header.xid, .sessionExpired, on: slot, reply: &reply)
             return
@@ -44,12 +49,15 @@ extension ServerCore {
             proposeError(.sessionMoved, code, for: origin)
             return
         }
+
+        // These two have no operation on the tree to validate.
         if code == .sync { return submitSync(header, reader, on: slot, reply: &reply) }
         if code == .closeSession {
             connections[slot].phase = .ending
             awaitTransaction(header.xid, code, reader, on: slot)
             return proposeClose(of: session, xid: header.xid, for: connection)
         }
+
         do throws(WireError) {
             let body = try WriteBody(
                 code, reader, allowsExtensions: connections[slot].dialect.hasExtensions)
@@ -88,16 +96,17 @@ extension ServerCore {
 
     mutating func submit(_ body: borrowing WriteBody, for origin: Origin) {
         let code = body.code
+        if code == .reconfig { endRun() }
         do throws(ZooKeeperError) {
-            var bytes = try pipeline.prepare(
+            try pipeline.prepare(
                 body, for: origin, isMember: isMember, &peer, in: &database.tree,
                 &connections.tenants, &context)
             if settings.audits, isMember {
-                audits.tag(
-                    &bytes, of: body, from: origin, knownDigests, applied: tree.lastProcessedZxid)
+                let applied = tree.lastProcessedZxid
+                let tag = audits.tag(of: body, from: origin, knownDigests, applied: applied)
+                pipeline.openRun.writeTrailer { tag?.write(to: &$0) }
             }
-            pipeline.recycle(bytes)
-            propose(bytes, as: code, body.requestedCodes, xid: origin.xid, for: origin.connection)
+            proposeDraft(as: code, body.requestedCodes, xid: origin.xid, for: origin.connection)
         } catch {
             proposeError(error, code, for: origin)
         }
@@ -121,38 +130,37 @@ extension ServerCore {
         _ txn: Txn, as code: OpCode, session: SessionID, xid: Int32, for connection: ConnectionID?
     ) {
         let entry = pipeline.entry(for: txn, as: code, session: session, xid: xid, at: now)
-        var bytes = entry.encoded
+        pipeline.openRun.begin(entry)
         if settings.audits, isMember, entry.digest != nil {
-            audits.tag(AuditAuthor(), from: nil, applied: tree.lastProcessedZxid)?.write(to: &bytes)
+            let tag = audits.tag(AuditAuthor(), from: nil, applied: tree.lastProcessedZxid)
+            pipeline.openRun.writeTrailer { tag?.write(to: &$0) }
         }
-        propose(bytes, as: code, xid: xid, for: connection)
+        proposeDraft(as: code, xid: xid, for: connection)
     }
 
-    /// - Parameter entry: must carry the next zxid, which this call consumes.
-    private mutating func propose(
-        _ entry: ByteBuffer, as code: OpCode, _ requestedCodes: [Int: OpCode]? = nil, xid: Int32,
+    /// Adds the drafted entry to the open run. If no zxid was left for it, this server no longer leads
+    /// when the call returns.
+    private mutating func proposeDraft(
+        as code: OpCode, _ requestedCodes: [Int: OpCode]? = nil, xid: Int32,
         for connection: ConnectionID?
     ) {
-        let caller = InFlight.Caller(
-            request: code, xid: xid, connection: connection, arrivedAt: now.monotonicMilliseconds)
-        let zxid = pipeline.append(entry, requestedCodes, for: caller)
+        let byteCount = pipeline.finishDraft()
+        let zxid = pipeline.lastProposed
+        if connection != nil {
+            let caller = InFlight.Caller(
+                request: code, xid: xid, connection: connection,
+                arrivedAt: now.monotonicMilliseconds)
+            pipeline.inFlight.append(
+                InFlight.Write(zxid: zxid, caller: caller, requestedCodes: requestedCodes))
+        }
+
         // Apache counts proposals in Leader.propose (ZooKeeper 3.9.5), which a standalone server
         // never runs.
         if isMember { context.statistics.proposals += 1 }
-        context.statistics.proposalSizes.add(entry.readableBytes)
-        let proposal = Proposal(zxid: zxid, bytes: entry)
-        guard code != .reconfig,
-            let links = peer.broadcast(
-                proposal, at: Instant(milliseconds: now.monotonicMilliseconds))
-        else {
-            drive(.propose(proposal))
-            if !isLeading { pipeline.forgetUnproposed(zxid) }
-            return
-        }
-        if !links.isEmpty {
-            context.effects.peers.append(.sendToLearners(.proposal(zxid, entry), links))
-        }
-        if log(proposal) { orderSnapshot(rollingLog: true) }
+        context.statistics.proposalSizes.add(byteCount)
+
+        let isFull = pipeline.openRun.runByteCount >= settings.maximumRunBytes
+        if isFull || code == .reconfig || !peer.mayPropose(after: zxid) { endRun() }
     }
 
     mutating func proposeError(_ error: ZooKeeperError, _ code: OpCode, for origin: Origin) {
@@ -195,7 +203,7 @@ extension ServerCore {
         let caller = InFlight.Caller(
             request: .sync, xid: header.xid, connection: connections[slot].id,
             arrivedAt: now.monotonicMilliseconds)
-        pipeline.appendBarrier(.sync(path: request.path, round: round), for: caller)
+        pipeline.appendBarrier(.sync(path: request.path), round: round, for: caller)
         if round > 0 { drive(.confirmLeadership) }
     }
 }

@@ -25,7 +25,7 @@ struct SnapshotPolicy: Sendable {
         drawThresholds()
     }
 
-    /// Whether the log is to be rolled after this transaction, shortly before its size causes a snapshot.
+    /// Whether the log is to be rolled after this run, shortly before its size causes a snapshot.
     ///
     /// A snapshot lacks the last transactions before it, which are not applied yet, so their file is kept
     /// as long as the snapshot. This keeps that file to an eighth of the size.
@@ -34,14 +34,15 @@ struct SnapshotPolicy: Sendable {
         return bytes <= mark && mark < bytes + byteCount && bytes + byteCount <= sizeThreshold
     }
 
-    /// Counts an appended transaction.
+    /// Counts an appended run.
     ///
     /// - Returns: whether the log is to be rolled and a snapshot to be written now.
-    mutating func isDue(afterAppending byteCount: Int, operations count: Int = 1, nodes: Int)
-        -> Bool
-    {
-        transactions += 1
-        operations += count
+    mutating func isDue(
+        afterAppending byteCount: Int, transactions transactionCount: Int = 1,
+        operations operationCount: Int = 1, nodes: Int
+    ) -> Bool {
+        transactions += transactionCount
+        operations += operationCount
         bytes += byteCount
         let isLong = transactions > threshold && operations > nodes
         guard isLong || (sizeLimitBytes > 0 && bytes > sizeThreshold) else { return false }

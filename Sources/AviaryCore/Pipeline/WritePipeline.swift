@@ -3,15 +3,16 @@ import NIOCore
 import Zab
 
 /// Takes a write from its request to the tree: prepares its transaction, queues it until it is
-/// committed, and applies it. The caller proposes it in between.
+/// committed, and applies it. The caller proposes it in between, as part of a run.
 struct WritePipeline: ~Copyable, Sendable {
     private static let workPerRemovalStep = 4
 
     private(set) var preparer: WritePreparer
+    /// Includes the open run.
     private(set) var lastProposed: Zxid
-    /// The requests that are proposed but not yet committed, in order.
-    private var inFlight = Backlog<InFlight>()
-    private var entries = EntryPool()
+    var inFlight = InFlight()
+    /// The open run: the transactions that are prepared, and that the quorum peer has not seen yet.
+    var openRun = LogEntryWriter()
 
     init(_ settings: ServerSettings, _ access: AccessControl, for tree: borrowing DataTree) {
         preparer = WritePreparer(settings, access, digest: tree.digest)
@@ -20,21 +21,25 @@ struct WritePipeline: ~Copyable, Sendable {
 
     mutating func adopt(_ privileges: Privileges) { preparer.privileges = privileges }
 
-    var count: Int { inFlight.count }
-    var isEmpty: Bool { inFlight.isEmpty }
-    /// When the oldest uncommitted request arrived, in monotonic milliseconds.
-    var waitingSince: Int64? { inFlight.first?.caller.arrivedAt }
+    /// The requests that wait for a commit.
+    var count: Int { inFlight.count + openRun.count }
+    var isEmpty: Bool { count == 0 }
 
-    /// - Parameter code: the kind of request to look for; nil for any.
-    func hasRequest(of session: SessionID, _ code: OpCode? = nil) -> Bool {
-        inFlight.contains { $0.session == session && (code == nil || $0.caller.request == code) }
+    /// - Parameter type: the type of transaction to look for; nil for any, and for revalidations.
+    func hasRequest(of session: SessionID, _ type: OpCode? = nil) -> Bool {
+        let isWanted = { (header: TxnHeader) in
+            header.session == session && (type == nil || header.type == type)
+        }
+        return inFlight.hasTransaction(where: isWanted)
+            || openRun.run?.hasHeader(where: isWanted) == true
+            || type == nil && inFlight.hasRevalidation(of: session)
     }
 
     mutating func limitTree(to limit: TreeLimit?) { preparer.limitTree(to: limit) }
 
     // MARK: Preparing
 
-    /// Validates a write against the outstanding changes, and encodes its log entry with the next
+    /// Validates a write against the outstanding changes, and drafts its log entry with the next
     /// zxid.
     ///
     /// - Parameter peer: only read; otherwise the compiler would copy it for each write.
@@ -43,13 +48,15 @@ struct WritePipeline: ~Copyable, Sendable {
         _ body: borrowing WriteBody, for origin: Origin, isMember: Bool,
         _ peer: inout QuorumPeer,
         in tree: inout DataTree, _ tenants: inout TenantTable, _ context: inout StepContext
-    ) throws(ZooKeeperError) -> ByteBuffer {
+    ) throws(ZooKeeperError) {
         let requester = Requester(
             session: origin.session, identities: origin.identities, zxid: lastProposed.next,
             time: context.now.wallMilliseconds)
         let header = TxnHeader(
             session: requester.session, cxid: origin.xid, zxid: requester.zxid,
             time: requester.time, type: body.usesExtensions ? .multi : body.code)
+
+        // A rejected write has also done work, and may have notices for the operator.
         let usesExtensions = body.usesExtensions
         if usesExtensions { preparer.removalWork = RemovalWork() }
         defer {
@@ -62,26 +69,27 @@ struct WritePipeline: ~Copyable, Sendable {
                 takeNotices(&context)
             }
         }
-        var entry = entries.draft(header, bodyByteCount: body.reader.remaining)
+
+        openRun.begin(header, bodyByteCount: body.reader.remaining)
         var change =
             tenants.isEmpty
             ? nil : try tenants.checkEphemeralLimit(body, for: requester, preparer, &tree)
         var reader = body.reader
         if body.code == .multi {
-            if !preparer.prepareMulti(body, for: requester, in: tree, into: &entry) { change = nil }
+            if !preparer.prepareMulti(body, for: requester, in: tree, into: &openRun) {
+                change = nil
+            }
         } else if body.code == .reconfig {
             let request = try ReconfigRequest(request: &reader)
             try preparer.prepareReconfiguration(
-                request, for: requester, isMember: isMember, peer, in: tree, into: &entry)
+                request, for: requester, isMember: isMember, peer, in: tree, into: &openRun)
         } else {
-            try preparer.prepare(body.code, &reader, for: requester, in: tree, into: &entry)
+            try preparer.prepare(body.code, &reader, for: requester, in: tree, into: &openRun)
         }
-        if let change { tenants.noteProposed(change, at: requester.zxid) }
-        return entry.finish(TxnDigest(treeDigest: preparer.outstanding.digest))
-    }
 
-    /// Lets a later `prepare` reuse a finished entry's buffer.
-    mutating func recycle(_ entry: ByteBuffer) { entries.keep(entry) }
+        if let change { tenants.noteProposed(change, at: requester.zxid) }
+        openRun.write(TxnDigest(treeDigest: preparer.outstanding.digest))
+    }
 
     private mutating func takeNotices(_ context: inout StepContext) {
         context.effects.notices += preparer.notices
@@ -122,60 +130,43 @@ struct WritePipeline: ~Copyable, Sendable {
 
     // MARK: Waiting for commits
 
-    /// - Parameter entry: must carry the next zxid, which this call consumes.
+    /// Adds the drafted entry to the open run, and consumes its zxid.
+    ///
+    /// - Returns: the size of the entry.
     @inline(__always)
-    mutating func append(
-        _ entry: ByteBuffer, _ requestedCodes: [Int: OpCode]?, for caller: InFlight.Caller
-    ) -> Zxid {
+    mutating func finishDraft() -> Int {
         lastProposed = lastProposed.next
-        inFlight.append(
-            InFlight(
-                zxid: lastProposed, work: .transaction(entry, requestedCodes: requestedCodes),
-                caller: caller))
-        return lastProposed
+        return openRun.finish()
     }
 
     /// Queues a request that has no transaction, and waits for all earlier ones.
-    mutating func appendBarrier(_ work: InFlight.Work, for caller: InFlight.Caller) {
-        inFlight.append(InFlight(zxid: lastProposed, work: work, caller: caller))
+    mutating func appendBarrier(
+        _ work: InFlight.Barrier.Work, round: Int64, for caller: InFlight.Caller
+    ) {
+        inFlight.append(
+            InFlight.Barrier(zxid: lastProposed, round: round, work: work, caller: caller))
     }
 
-    /// Queues a proposal until this leader, or a later one, commits it.
-    mutating func awaitCommit(of proposal: Proposal, isInStep: Bool, _ context: inout StepContext) {
-        lastProposed = proposal.zxid
-        var reader = JuteReader(proposal.bytes.readableBytesSpan)
-        do throws(WireError) {
-            let header = try TxnHeader(from: &reader)
-            if isInStep {
+    /// Queues a leader's run until that leader, or a later one, commits it.
+    mutating func awaitCommit(of run: ProposalRun, isInStep: Bool, _ context: inout StepContext) {
+        lastProposed = run.last
+        inFlight.append(run, at: context.now.monotonicMilliseconds)
+
+        run.forEachEntry { zxid, entry in
+            var reader = JuteReader(entry)
+            do throws(WireError) {
+                let header = try TxnHeader(from: &reader)
+                guard isInStep else { return }
                 context.statistics.quorum.proposalsReceived += 1
                 context.statistics.quorum.proposal.add(ageOf: header, at: context.now)
+            } catch {
+                // Skipping the transaction would make this tree diverge from the other members'.
+                context.effects.notices.append(.unreadableTransaction(zxid, error))
             }
-            inFlight.append(
-                InFlight(
-                    zxid: proposal.zxid, work: .transaction(proposal.bytes, requestedCodes: nil),
-                    caller: InFlight.Caller(
-                        request: header.type, xid: header.cxid, connection: nil,
-                        arrivedAt: context.now.monotonicMilliseconds)))
-        } catch {
-            // Skipping the transaction would make this tree diverge from the other members'.
-            context.effects.notices.append(.unreadableTransaction(proposal.zxid, error))
         }
     }
 
-    /// Discards an entry that was not proposed because the leader ran out of zxids and stepped
-    /// down. Otherwise the entry would be applied along with a later leader's first transaction.
-    mutating func forgetUnproposed(_ zxid: Zxid) {
-        precondition(inFlight.last?.zxid == zxid, "the unproposed entry is the last in flight")
-        inFlight.removeLast()
-        lastProposed = Zxid(zxid.rawValue - 1)
-    }
-
     // MARK: Applying
-
-    @inline(__always)
-    mutating func popDecided(committed: Zxid, confirmedRound: Int64) -> InFlight? {
-        inFlight.popFirst { $0.isDecided(committed: committed, confirmedRound: confirmedRound) }
-    }
 
     /// Applies a committed transaction. A multi's results are added to `record`.
     @inline(__always)
@@ -214,17 +205,6 @@ struct WritePipeline: ~Copyable, Sendable {
     /// Discards the outstanding changes. Their transactions stay, since a later leader may commit them.
     mutating func beginRole(with tree: borrowing DataTree) { preparer.begin(with: tree) }
 
-    /// Forgets who is waiting for a reply.
-    mutating func abandonCallers() {
-        inFlight.removeAll {
-            switch $0.work {
-            case .transaction: false
-            case .sync, .revalidation: true
-            }
-        }
-        inFlight.updateAll { $0.caller.connection = nil }
-    }
-
     /// Traps if a leader without proposals still has outstanding changes.
     func checkIdle(digest: UInt64) {
         precondition(preparer.outstanding.hasNoACL, "only outstanding changes keep an ACL")
@@ -233,13 +213,13 @@ struct WritePipeline: ~Copyable, Sendable {
     }
 
     mutating func truncate(after zxid: Zxid) {
-        inFlight.removeAll { $0.zxid > zxid }
+        inFlight.truncate(after: zxid)
         lastProposed = zxid
     }
 
     /// Starts over on a tree that replaces the history.
     mutating func reset(to tree: borrowing DataTree) {
-        inFlight.removeAll()
+        inFlight = InFlight()
         lastProposed = tree.lastProcessedZxid
         preparer.begin(with: tree)
     }

@@ -19,7 +19,7 @@ extension ServerCore {
                 connections.close(held.connection.slot, .roleChanged(.masterLost), &context)
             }
         }
-        pipeline.abandonCallers()
+        pipeline.inFlight.abandonCallers()
         holder.begin(after: service, peer, sessions, database.tree, &connections, &context)
         peer.holdClients(until: holder.joinDeadline)
     }
@@ -44,7 +44,7 @@ extension ServerCore {
             drive(.forward(message))
         }
         forwarded.syncs.append(.holder)
-        drive(.forward(.request(ForwardedRequest(syncing: .none))))
+        send(ForwardedRequest(syncing: .none))
     }
 
     /// Finds the held request of a transaction that is about to be applied. A session's transactions

@@ -15,6 +15,8 @@ struct LookupBatch {
     /// The offset after the last frame that the batch covers.
     private(set) var end: Int
 
+    fileprivate init() { end = 0 }
+
     /// Collects the paths of the complete frames from an offset on. Malformed requests and those
     /// without a path are skipped.
     init(_ bytes: RawSpan, from start: Int, hasher: ByteHasher) {
@@ -57,7 +59,35 @@ struct LookupBatch {
         _ code: OpCode, from reader: inout JuteReader, _ hasher: ByteHasher
     ) throws(WireError) {
         let operation = try OperationOutline(code, from: &reader)
-        hashes[count] = hasher.hash(reader.span(operation.path))
+        add(path: reader.span(operation.path), hasher)
+    }
+
+    /// Adds the paths of a log entry, as far as there is room.
+    fileprivate mutating func add(entry: RawSpan, _ hasher: ByteHasher) throws(WireError) {
+        var reader = JuteReader(entry)
+        let type = try TxnHeader(from: &reader).type
+        guard type == .multi else { return try add(record: reader, of: type, hasher) }
+
+        for _ in 0..<max(0, try reader.readInt()) {
+            guard count < hashes.count, let type = OpCode(rawValue: try reader.readInt()) else {
+                return
+            }
+            let record = try reader.readPresentRange()
+            try add(record: JuteReader(reader.span(record)), of: type, hasher)
+        }
+    }
+
+    private mutating func add(record: JuteReader, of type: OpCode, _ hasher: ByteHasher)
+        throws(WireError)
+    {
+        guard type.beginsWithPath else { return }
+        var reader = record
+        let path = try reader.readPresentRange()
+        add(path: reader.span(path), hasher)
+    }
+
+    private mutating func add(path: RawSpan, _ hasher: ByteHasher) {
+        hashes[count] = hasher.hash(path)
         count += 1
     }
 }
@@ -79,9 +109,9 @@ extension DataTree {
             }
         }
         for place in places {
-            let node = nodes[NodeID(ids[place])]
-            if node.nameLength > 0 { sum &+= UInt64(node.name.byte(at: 0)) }
-            sum &+= UInt64(node.numChildren)
+            sum &+= nodes.read(NodeID(ids[place])) {
+                UInt64($0.numChildren) &+ ($0.nameLength > 0 ? UInt64($0.name.byte(at: 0)) : 0)
+            }
         }
         Self.use(sum)
     }
@@ -98,6 +128,20 @@ extension DataTree {
         let batch = LookupBatch(bytes, from: offset, hasher: hasher)
         prefetch(batch)
         return batch.end
+    }
+
+    /// For the transactions that a learner is about to apply. A malformed one is left to the apply.
+    @inline(never)
+    func prefetch(transactions run: ProposalRun) {
+        var batch = LookupBatch()
+        run.forEachEntry { _, entry in
+            try? batch.add(entry: entry, hasher)
+            // The other half is room for the next multi.
+            guard batch.count >= batch.hashes.count / 2 else { return }
+            prefetch(batch)
+            batch = LookupBatch()
+        }
+        prefetch(batch)
     }
 
     /// For a multi that is too long for a batch of requests. Its leading sets are prefetched as it

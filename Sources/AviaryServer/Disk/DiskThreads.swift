@@ -122,9 +122,9 @@ final class DiskThreads: Sendable {
             var byteCount = 0
             defer { driver.noteLogged(byteCount: byteCount) }
             func next(_ log: inout TransactionLog<PosixFiles>) -> DiskExecutor.Step? {
-                executor.next(after: log.lastZxid) {
-                    log.append(zxid: $0.zxid, payload: $0.bytes.readableBytesSpan)
-                    byteCount += $0.bytes.readableBytes
+                executor.next(after: log.lastZxid) { run in
+                    run.forEachEntry { log.append(zxid: $0, payload: $1) }
+                    byteCount += run.byteCount
                 }
             }
             while let step = log.withLock({ next(&$0) }) {

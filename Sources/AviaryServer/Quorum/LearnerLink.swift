@@ -99,9 +99,9 @@ final class LearnerLink: ChannelInboundHandler {
 
     // MARK: Sending
 
-    /// Queues a message for the next `flush`.
-    func queue(_ write: (inout ByteBuffer) -> Void) {
-        writer.queue.append(write)
+    /// Queues messages for the next `flush`.
+    func queue(of count: Int = 1, _ write: (inout ByteBuffer) -> Void) {
+        writer.queue.append(of: count, write)
         checkQueue()
     }
 
@@ -182,7 +182,7 @@ final class LearnerLink: ChannelInboundHandler {
         }
         packets.tidy()
         self.packets = packets
-        if case .request = lists.last?.last { links.asked(self) }
+        if case .requests = lists.last?.last { links.asked(self) }
         for message in lists.joined() { count(message) }
         var events: [PeerLinks.Event] = lists.map { .quorum(.receivedFromLearner($0, id)) }
         if isIntroduced, packets.bytes.readableBytes > 0 {
@@ -200,7 +200,10 @@ final class LearnerLink: ChannelInboundHandler {
         case .followerInfo, .observerInfo, .ackEpoch, .catchingUp, .digestMismatch, .echo, .audited,
             .treeLimit, .extensions, .reclaim, .candidacy:
             received.all += 1
-        case .ping, .revalidate, .request, .unknown:
+        case .requests(let run):
+            received.all += run.count
+            received.requests += run.count
+        case .ping, .revalidate, .unknown:
             received.all += 1
             received.requests += 1
         }

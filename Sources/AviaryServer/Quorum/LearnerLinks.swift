@@ -105,31 +105,35 @@ final class LearnerLinks {
     func send(_ message: LeaderMessage, to id: LinkID) {
         guard let link = links[id] else { return }
         touch(link)
-        link.queue { message.write(to: &$0) }
+        link.queue(of: message.run?.count ?? 1) { message.write(to: &$0) }
     }
 
     /// Messages to the same learners, encoded once for all of them.
     struct Broadcast {
         private(set) var ids: [LinkID] = []
-        fileprivate var bytes = ByteBuffer()
-        fileprivate var count = 0
+        fileprivate var messages: [LeaderMessage] = []
 
-        mutating func add(_ message: LeaderMessage) {
-            message.write(to: &bytes)
-            count += 1
-        }
+        mutating func add(_ message: LeaderMessage) { messages.append(message) }
     }
 
     /// Sends the messages collected so far, and starts a new broadcast to `ids`.
     func send(_ broadcast: inout Broadcast, before ids: [LinkID] = []) {
-        if broadcast.bytes.readableBytes > 0 {
-            for id in broadcast.ids {
-                guard let link = links[id] else { continue }
-                touch(link)
-                link.queue(broadcast.bytes, of: broadcast.count)
-            }
+        defer { broadcast = Broadcast(ids: ids) }
+        if broadcast.messages.isEmpty { return }
+
+        // A buffer that grew with each run would copy the earlier ones again.
+        var (bytes, count) = (ByteBuffer(), 0)
+        bytes.reserveCapacity(broadcast.messages.reduce(0) { $0 + $1.estimatedByteCount })
+        for message in broadcast.messages {
+            message.write(to: &bytes)
+            count += message.run?.count ?? 1
         }
-        broadcast = Broadcast(ids: ids)
+
+        for id in broadcast.ids {
+            guard let link = links[id] else { continue }
+            touch(link)
+            link.queue(bytes, of: count)
+        }
     }
 
     func send(_ snapshot: TreeSnapshot, _ zxid: Zxid, to id: LinkID) {

@@ -59,6 +59,8 @@ package struct SimulationStatistics: Hashable, Sendable {
         case reconfigurations
         /// Socket reads between servers that returned several writes at once.
         case gatheredReads
+        /// Runs of more than one transaction that were logged, sent or received.
+        case longRuns
 
         // Clients.
         case sessionsMade

@@ -121,11 +121,13 @@ package final class StandaloneServer {
 
     private func step(_ body: (inout ServerCore, Now, inout StepEffects) -> Void) {
         body(&core, now, &effects)
-        for case .append(let proposal) in effects.disk {
-            persistedAt = max(persistedAt, timeline.now + timeline.below(4000))
-            let zxid = proposal.zxid
-            timeline.schedule(at: persistedAt) { [self] in
-                sleeper.whenAwake { self.persisted(zxid) }
+        core.endRun(into: &effects)
+        for case .append(let run) in effects.disk {
+            for zxid in run.map(\.zxid) {
+                persistedAt = max(persistedAt, timeline.now + timeline.below(4000))
+                timeline.schedule(at: persistedAt) { [self] in
+                    sleeper.whenAwake { self.persisted(zxid) }
+                }
             }
         }
         effects.disk.removeAll()

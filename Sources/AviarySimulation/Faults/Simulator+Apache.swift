@@ -37,7 +37,8 @@ extension Simulator {
         while messages.count < 12, !oneIn(4) {
             let entry = checker.ledger[place]
             guard entry.zxid.epoch == zxid.epoch, let bytes = entry.proposal else { break }
-            messages = [.proposal(entry.zxid, bytes), .commit(entry.zxid)] + messages
+            let run = ProposalRun(Proposal(zxid: entry.zxid, bytes: bytes))
+            messages = [.proposals(run), .commit(entry.zxid)] + messages
             place = entry.previous
             // A fuzzy snapshot is correct only after the later transactions are replayed, so
             // announce an earlier zxid only in runs that cannot lose the disks holding those
@@ -54,7 +55,7 @@ extension Simulator {
     /// missing after `syncLimit`.
     func noteOwed(_ message: LeaderMessage, on wire: Wire) {
         guard has(.countsAcknowledgements), wire.isSynchronized else { return }
-        if case .proposal(let zxid, _) = message { wire.owed.append(zxid) }
+        if case .proposals(let run) = message { wire.owed += run.map(\.zxid) }
     }
 
     func takeAcknowledgement(_ first: Zxid, count: Int, on wire: Wire) {
@@ -80,7 +81,7 @@ extension Simulator {
         if knobs.habits.isEmpty { return }
         switch message {
         case .newLeader: wire.hasHistory = true
-        case .proposal(let zxid, _) where !wire.hasHistory: wire.history.append(zxid)
+        case .proposals(let run) where !wire.hasHistory: wire.history += run.map(\.zxid)
         default: break
         }
     }

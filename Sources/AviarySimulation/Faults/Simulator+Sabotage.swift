@@ -14,11 +14,9 @@ extension Simulator {
         default: return
         }
         for order in server.orders {
-            guard case .append(let proposal) = order, proposal.zxid > server.acknowledged else {
-                continue
-            }
-            server.acknowledged = proposal.zxid
-            report(.persisted(proposal.zxid), to: server)
+            guard case .append(let run) = order, run.last > server.acknowledged else { continue }
+            server.acknowledged = run.last
+            report(.persisted(run.last), to: server)
         }
     }
 
@@ -29,14 +27,17 @@ extension Simulator {
         let held = wire.held
         wire.held = nil
         guard let held else {
-            guard case .proposal = message else { return [message] }
+            guard case .proposals = message else { return [message] }
             wire.held = message
             return []
         }
-        guard case .proposal(let first, let firstBytes) = held,
-            case .proposal(let second, let secondBytes) = message
+        guard case .proposals(var earlier) = held, let first = earlier.next(),
+            case .proposals(var later) = message, let second = later.next()
         else { return [held, message] }
-        return [.proposal(first, secondBytes), .proposal(second, firstBytes)]
+        return [
+            .proposals(ProposalRun(Proposal(zxid: first.zxid, bytes: second.bytes))),
+            .proposals(ProposalRun(Proposal(zxid: second.zxid, bytes: first.bytes))),
+        ]
     }
 
     /// Handles a failed write. With `ignoresWriteErrors`, it reports the entries as durable anyway.
@@ -77,16 +78,16 @@ extension Simulator {
         return recovered
     }
 
-    /// The proposal that a leader with the injected bug logs and proposes instead.
-    func withInjectedBug(_ proposal: Proposal, by server: LiveServer) -> Proposal {
+    /// The run of one that a leader with the injected bug logs and proposes instead.
+    func withInjectedBug(_ run: ProposalRun, by server: LiveServer) -> ProposalRun {
+        guard sabotage != nil, let proposal = Array(run).first else { return run }
         var reader = JuteReader(proposal.bytes.readableBytesSpan)
-        guard sabotage != nil, let right = try? LogEntry(from: &reader),
-            let wrong = withInjectedBug(right)
-        else { return proposal }
-        var bytes = ByteBuffer()
-        wrong.write(to: &bytes)
+        guard let right = try? LogEntry(from: &reader), let wrong = withInjectedBug(right) else {
+            return run
+        }
+        let bytes = wrong.encoded
         server.corruptedProposals[proposal.zxid] = bytes
-        return Proposal(zxid: wrong.header.zxid, bytes: bytes)
+        return ProposalRun(Proposal(zxid: wrong.header.zxid, bytes: bytes))
     }
 
     private func withInjectedBug(_ entry: LogEntry) -> LogEntry? {
@@ -129,13 +130,15 @@ extension Simulator {
     func withInjectedBug(
         _ message: LeaderMessage, to wire: Wire, by server: LiveServer
     ) -> [LeaderMessage] {
+        func corrupted(_ run: ProposalRun) -> ProposalRun {
+            guard let bytes = server.corruptedProposals[run.first] else { return run }
+            return ProposalRun(Proposal(zxid: run.first, bytes: bytes))
+        }
         switch (sabotage, message) {
         case (nil, _): return [message]
         case (.skipsHistory, _): return withoutOne(message, on: wire)
-        case (_, .proposal(let zxid, let bytes)):
-            return [.proposal(zxid, server.corruptedProposals[zxid] ?? bytes)]
-        case (_, .inform(let zxid, let bytes)):
-            return [.inform(zxid, server.corruptedProposals[zxid] ?? bytes)]
+        case (_, .proposals(let run)): return [.proposals(corrupted(run))]
+        case (_, .informs(let run)): return [.informs(corrupted(run))]
         default: return [message]
         }
     }
@@ -147,9 +150,9 @@ extension Simulator {
         case .diff, .trunc:
             wire.lastOfHistory = []
             return [message]
-        case .proposal(let zxid, _):
+        case .proposals(let run):
             guard let last = wire.lastOfHistory else { return [message] }
-            if case .proposal(let before, _)? = last.first, before.epoch < zxid.epoch {
+            if let before = last.first?.run?.last, before.epoch < run.first.epoch {
                 note("\(before) is left out")
                 wire.lastOfHistory = nil
                 return [message]

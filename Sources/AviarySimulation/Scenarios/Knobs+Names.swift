@@ -45,7 +45,7 @@ extension Knobs {
             Number("leaderMicrosecondsPerByte", \.leaderMicrosecondsPerByte),
             Number("learnerMicrosecondsPerByte", \.learnerMicrosecondsPerByte),
             Number("tenantRequestsPerSecond", \.tenantRequestsPerSecond),
-            Number("memoryLimitBytes", \.memoryLimitBytes),
+            Number("memoryLimitBytes", \.memoryLimitBytes), Number("runBytes", \.runBytes),
         ]
     }
 

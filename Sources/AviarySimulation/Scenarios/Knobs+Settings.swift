@@ -16,6 +16,7 @@ extension Knobs {
         settings.snapCount = snapCount
         settings.writeWindowBytes = writeWindowBytes
         settings.learnerWindowBytes = learnerWindowBytes
+        settings.maximumRunBytes = runBytes
         settings.globalOutstandingLimit = globalOutstandingLimit
         settings.maximumReplyBatchBytes = maximumReplyBatchBytes
         settings.sessionlessTimeoutMilliseconds = 4 * tickMilliseconds

@@ -18,6 +18,8 @@ package struct Knobs: Sendable {
     var batchBytes = 2 << 20
     var writeWindowBytes = 2 << 20
     var learnerWindowBytes = 4 << 20
+    /// See `ServerSettings.maximumRunBytes`. With 1, each transaction travels alone.
+    var runBytes = 1
     /// Whether the run tests overload: capacity is limited, and only individual learners fail.
     /// Clients send large values in bursts, and any election is a violation.
     var hasOnlyLoad = false
@@ -311,6 +313,10 @@ package struct Knobs: Sendable {
         retainsHistory = random.below(3) == 0
         hasPriorities = random.below(3) > 0
         drains = random.below(3) > 0
+    }
+
+    mutating func drawRuns(_ random: inout SeededRandom) {
+        runBytes = [1, 300, 60 << 10, 60 << 10][random.below(4)]
     }
 
     /// The longest session timeout, as a multiple of `sessionTicks`.

@@ -10,6 +10,8 @@ enum SimulationEvent {
     case drain(Int, life: Int)
     /// `due` is the time for which the timer was set, by the member's clock.
     case timer(Int, life: Int, due: Int64)
+    /// The driver passes on the writes that the core has collected.
+    case endRun(Int, life: Int)
     // The disk.
     case disk(Int, life: Int)
     case snapshots(Int, life: Int)
@@ -64,6 +66,7 @@ enum SimulationEvent {
         case .writable: 23
         case .crash: 24
         case .drain: 25
+        case .endRun: 26
         }
     }
 
@@ -72,7 +75,7 @@ enum SimulationEvent {
         switch self {
         case .start(let member), .timer(let member, _, _), .disk(let member, _),
             .snapshots(let member, _), .diskReport(_, let member, _), .outbox(_, let member, _),
-            .listen(let member, _), .drain(let member, _):
+            .listen(let member, _), .drain(let member, _), .endRun(let member, _):
             member
         case .vote(_, let to): to
         case .voterLost(_, let member, _): member

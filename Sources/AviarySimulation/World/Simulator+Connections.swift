@@ -146,9 +146,14 @@ extension Simulator {
             server.lastRevalidation[session] = now
             server.inherited.remove(session)
         case .reclaim(let sessions, _): server.inherited.subtract(sessions.map(\.session))
-        case .request(let request) where request.type == OpCode.createSession.rawValue:
-            server.lastContact[request.session] = now
-        case .request: statistics[.writesForwarded] += 1
+        case .requests(let run):
+            for request in run.requests {
+                if request.type == OpCode.createSession.rawValue {
+                    server.lastContact[request.session] = now
+                } else {
+                    statistics[.writesForwarded] += 1
+                }
+            }
         case .ack(let first, let count): takeAcknowledgement(first, count: count, on: wire)
         default: break
         }

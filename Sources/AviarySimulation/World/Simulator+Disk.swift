@@ -67,9 +67,9 @@ extension Simulator {
             let batch = Array(server.orders.prefix(limit))
             server.orders.removeFirst(batch.count)
             server.executor.enqueue(batch)
-            func append(_ proposal: Proposal) {
-                server.log.append(zxid: proposal.zxid, payload: proposal.bytes.readableBytesSpan)
-                member.noteInBatch(proposal)
+            func append(_ run: ProposalRun) {
+                run.forEachEntry { server.log.append(zxid: $0, payload: $1) }
+                for proposal in run { member.noteInBatch(proposal) }
             }
             while let step = server.executor.next(after: server.log.lastZxid, append: append) {
                 try perform(step, server)

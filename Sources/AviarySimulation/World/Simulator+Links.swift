@@ -20,7 +20,8 @@ extension Simulator {
             if case .newLeader(let zxid, _) = message, !server.isMaster {
                 checker.leads(zxid.epoch, by: server.member)
             }
-            if let wire = learner(link, of: server) { send(message, on: wire, of: server) }
+            guard let wire = learner(link, of: server) else { return }
+            for piece in cut(message) { send(piece, on: wire, of: server) }
         case .sendToLearners(let message, let links):
             for link in links { carryOut(.sendToLearner(message, link), of: server) }
         case .sendSnapshot(let zxid, let snapshot, let link):
@@ -206,7 +207,9 @@ extension Simulator {
     private func send(_ message: LearnerMessage, on wire: Wire, of server: LiveServer) {
         checkRoundTrip(of: message)
         var bytes = ByteBuffer()
-        if sabotage == .skipsSettling, case .request(let sync) = message, sync.session == .none {
+        if sabotage == .skipsSettling, case .requests(let run) = message,
+            run.requests.map(\.session) == [.none]
+        {
             LeaderMessage.sync.write(to: &bytes)
             return send(bytes, from: .acceptor, on: wire)
         }
@@ -231,9 +234,9 @@ extension Simulator {
     /// `check` outside a multi permanently breaks an Apache ensemble (H.9 in
     /// docs/conformance/pitfalls.md).
     private func addForeign(_ message: LearnerMessage, to bytes: inout ByteBuffer) {
-        guard knobs.hasForeignRequests, case .request(var request) = message, oneIn(10) else {
-            return
-        }
+        guard knobs.hasForeignRequests, case .requests(let run) = message,
+            var request = run.requests.last, oneIn(10)
+        else { return }
         statistics[.foreignRequests] += 1
         let isCheck = oneIn(2)
         request = ForwardedRequest(
@@ -241,7 +244,7 @@ extension Simulator {
             cxid: isCheck ? Self.foreignCheckXid : Self.foreignCheckXid - 1,
             type: isCheck ? OpCode.check.rawValue : Int32(random.below(200)) + 200,
             body: request.body, identities: request.identities)
-        LearnerMessage.request(request).write(to: &bytes)
+        LearnerMessage.requests(RequestRun(request)).write(to: &bytes)
     }
 
     func readFromLeader(_ wire: Wire, _ link: LinkID, _ server: LiveServer) {
@@ -255,7 +258,7 @@ extension Simulator {
             takePackets(wire, .initiator) { packets throws(WireError) in
                 try packets.takeMessages(packetDecoder, into: &messages)
             }
-            let incoming = messages.flatMap { sabotaged($0, on: wire) }
+            let incoming = messages.flatMap(cut).flatMap { sabotaged($0, on: wire) }
             deliver(incoming, wire, link, server)
             guard wire.snapshot == nil else { continue }
             let isPartial = !wire[.initiator].isGone && wire[.initiator].input.readableBytes > 0

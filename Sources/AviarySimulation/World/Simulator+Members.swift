@@ -190,6 +190,7 @@ extension Simulator {
             server.core.statistics.connectionsHeld, server.core.statistics.requestsResubmitted
         )
         body(&server.core, member.now(at: now), &server.effects)
+        scheduleEndOfRun(server)
         statistics[.connectionsHeld] += server.core.statistics.connectionsHeld - held
         statistics[.requestsResubmitted] += server.core.statistics.requestsResubmitted - resubmitted
         // A member that has served may start recovering only to switch to a different history.
@@ -223,19 +224,21 @@ extension Simulator {
         server.effects.notices.removeAll()
         journal.mix(Int64(disk.count) << 32 | Int64(peers.count) << 16 | Int64(listed.count))
         for order in disk {
-            guard case .append(var proposal) = order else {
+            guard case .append(let run) = order else {
                 server.orders.append(order)
                 continue
             }
-            if wasLeading { proposal = withInjectedBug(proposal, by: server) }
-            observe(proposal, of: server, isOwn: wasLeading)
-            server.orders.append(.append(proposal))
+            for var piece in cut(run) {
+                if wasLeading { piece = withInjectedBug(piece, by: server) }
+                for proposal in piece { observe(proposal, of: server, isOwn: wasLeading) }
+                server.orders.append(.append(piece))
+            }
         }
         if knobs.hasOnlyLoad {
             charge(
                 server,
-                appended: disk.compactMap {
-                    if case .append(let proposal) = $0 { proposal } else { nil }
+                appended: disk.flatMap { order -> [Proposal] in
+                    if case .append(let run) = order { Array(run) } else { [] }
                 })
         }
         if !disk.isEmpty { wakeDisk(server) }

@@ -4,8 +4,9 @@ import Zab
 extension LearnerMessage {
     var words: String {
         switch self {
-        case .request(let request):
-            "request \(request.type) of \(request.session) cxid \(request.cxid)"
+        case .requests(let run):
+            run.requests.map { "request \($0.type) of \($0.session) cxid \($0.cxid)" }
+                .joined(separator: ", ")
         default: "\(self)"
         }
     }
@@ -14,10 +15,14 @@ extension LearnerMessage {
 extension LeaderMessage {
     var words: String {
         switch self {
-        case .proposal(let zxid, _): "proposal \(zxid)"
-        case .inform(let zxid, _): "inform \(zxid)"
+        case .proposals(let run): "proposal \(run.words)"
+        case .informs(let run): "inform \(run.words)"
         case .newLeader(let zxid, _): "newLeader \(zxid)"
         default: "\(self)"
         }
     }
+}
+
+extension ProposalRun {
+    fileprivate var words: String { count == 1 ? "\(first)" : "\(first) to \(last)" }
 }

@@ -1,7 +1,6 @@
 package import AviaryCore
 package import AviaryWire
 import DequeModule
-package import Zab
 
 /// Turns the core's disk effects into the steps of the log thread. Consecutive entries share one
 /// sync (group commit), and any effect that depends on them waits for that sync.
@@ -33,24 +32,24 @@ package struct DiskExecutor: Sendable {
         if !effects.isEmpty { batches.append(effects) }
     }
 
-    /// Passes the entries that come next to `append`, which adds them to the log's buffer.
+    /// Passes the runs that come next to `append`, which adds them to the log's buffer.
     ///
     /// - Parameter last: the end of the log.
     /// - Returns: the step that follows them; nil once everything is done and durable.
-    package mutating func next(after last: Zxid, append: (Proposal) -> Void) -> Step? {
+    package mutating func next(after last: Zxid, append: (ProposalRun) -> Void) -> Step? {
         var epoch = last.epoch
         while let batch = batches.first {
             while index < batch.count {
-                guard case .append(let proposal) = batch[index] else {
+                guard case .append(let run) = batch[index] else {
                     return (batch[index].needsDurableLog ? sync : nil) ?? .perform(batch[index])
                 }
                 guard
                     exchange(&hasEnteredEpoch, with: false)
-                        || proposal.zxid.epoch == epoch
-                else { return sync ?? .enterEpoch(of: proposal.zxid) }
-                epoch = proposal.zxid.epoch
-                unsynced = (proposal.zxid, (unsynced?.count ?? 0) + 1)
-                append(proposal)
+                        || run.first.epoch == epoch
+                else { return sync ?? .enterEpoch(of: run.first) }
+                epoch = run.first.epoch
+                unsynced = (run.last, (unsynced?.count ?? 0) + run.count)
+                append(run)
                 index += 1
             }
             batches.removeFirst()

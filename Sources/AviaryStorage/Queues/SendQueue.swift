@@ -44,10 +44,10 @@ package struct SendQueue {
     package var isStreaming: Bool { stream != nil }
     package var isEmpty: Bool { byteCount == 0 && waiting.isEmpty && !isStreaming }
 
-    package mutating func append(_ write: (inout ByteBuffer) -> Void) {
+    package mutating func append(of messageCount: Int = 1, _ write: (inout ByteBuffer) -> Void) {
         let before = collected.writerIndex
         write(&collected)
-        count(1, bytes: collected.writerIndex - before)
+        count(messageCount, bytes: collected.writerIndex - before)
     }
 
     /// Appends encoded messages. If no others are collected, their bytes are shared with other

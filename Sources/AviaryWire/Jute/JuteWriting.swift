@@ -119,14 +119,23 @@ extension ByteBuffer {
         // Open-codes `writeWithUnsafeMutableBytes`, which NIO does not inline.
         if writableBytes < byteCount { reserveCapacity(minimumWritableBytes: byteCount) }
         let start = writerIndex
+        setFields(at: start, byteCount: byteCount, write)
+        moveWriterIndex(to: start + byteCount)
+    }
+
+    /// Overwrites a region within the capacity, and leaves the writer index alone.
+    ///
+    /// - Precondition: `write` writes exactly `byteCount` bytes.
+    @inlinable @inline(__always)
+    mutating func setFields(at start: Int, byteCount: Int, _ write: (inout JuteFields) -> Void) {
         unsafe withVeryUnsafeMutableBytes { all in
+            precondition(start >= 0 && byteCount <= all.count &- start, "the region exists")
             let place = unsafe UnsafeMutableRawBufferPointer(
                 start: all.baseAddress?.advanced(by: start), count: byteCount)
             var fields = unsafe JuteFields(place)
             write(&fields)
             precondition(fields.isFull, "the record has its declared size")
         }
-        moveWriterIndex(to: start + byteCount)
     }
 
     /// Gives `write` a region of at least `byteCount` bytes, which it need not fill.

@@ -16,12 +16,12 @@ package enum LeaderMessage: Hashable, Sendable {
     /// configuration.
     case newLeader(Zxid, configuration: ByteString?)
     case upToDate
-    /// A transaction, serialized as in the log.
-    case proposal(Zxid, ByteBuffer)
+    /// Consecutive transactions. Each is a separate packet.
+    case proposals(ProposalRun)
     /// Commits `count` consecutive proposals, starting at this zxid. Each is a separate packet.
     case commit(Zxid, count: Int = 1)
-    /// Proposal and commit in one, for observers.
-    case inform(Zxid, ByteBuffer)
+    /// Proposals and their commits in one, for observers.
+    case informs(ProposalRun)
     /// The commit of a reconfiguration, and its designated leader.
     case commitAndActivate(Zxid, leader: ServerID)
     case informAndActivate(Zxid, leader: ServerID, ByteBuffer)
@@ -45,14 +45,31 @@ package enum LeaderMessage: Hashable, Sendable {
     /// A packet type that a learner does not handle.
     case unknown(type: Int32)
 
-    /// Parses a packet in place. The most frequent types skip the intermediate `QuorumPacket`.
-    init(
-        _ layout: PacketLayout, in buffer: ByteBuffer, _ memo: inout IdentityMemo
-    ) throws(WireError) {
-        switch layout.kind {
-        case .proposal: self = .proposal(layout.zxid, try layout.requiredData(in: buffer))
-        case .commit: self = .commit(layout.zxid)
-        default: try self.init(rare: QuorumPacket(layout, in: buffer, &memo))
+    /// Parses packets in place. The most frequent types skip the intermediate `QuorumPacket`.
+    init(_ run: PacketRun, in buffer: ByteBuffer, _ memo: inout IdentityMemo) throws(WireError) {
+        switch run.first.kind {
+        case .proposal: self = .proposals(try run.proposals(in: buffer))
+        case .inform: self = .informs(try run.proposals(in: buffer))
+        case .commit: self = .commit(run.first.zxid, count: run.count)
+        default: try self.init(rare: QuorumPacket(run.first, in: buffer, &memo))
+        }
+    }
+
+    /// The transactions of `proposals` or `informs`; nil for other messages.
+    package var run: ProposalRun? {
+        switch self {
+        case .proposals(let run), .informs(let run): run
+        default: nil
+        }
+    }
+
+    /// The size of the packets of proposals, informs and commits; a lower bound for the others.
+    package var estimatedByteCount: Int {
+        switch self {
+        case .proposals(let run), .informs(let run):
+            run.byteCount + run.count * QuorumPacket.emptyByteCount
+        case .commit(_, let count): count * QuorumPacket.emptyByteCount
+        default: QuorumPacket.emptyByteCount
         }
     }
 
@@ -71,7 +88,6 @@ package enum LeaderMessage: Hashable, Sendable {
             let text = packet.data.map { ByteString([UInt8](copying: $0.readableBytesSpan)) }
             self = .newLeader(packet.zxid, configuration: text)
         case .upToDate: self = .upToDate
-        case .inform: self = .inform(packet.zxid, try packet.requiredData)
         case .commitAndActivate:
             self = .commitAndActivate(packet.zxid, leader: try packet.leader)
         case .informAndActivate:
@@ -102,8 +118,8 @@ package enum LeaderMessage: Hashable, Sendable {
         switch self {
         case .commit(let first, let count):
             QuorumPacket.writeRun(.commit, first, count: count, to: &buffer)
-        case .proposal(let zxid, let entry):
-            QuorumPacket.write(.proposal, zxid, data: entry.readableBytesSpan, to: &buffer)
+        case .proposals(let run): run.write(as: .proposal, to: &buffer)
+        case .informs(let run): run.write(as: .inform, to: &buffer)
         default: packet?.write(to: &buffer)
         }
     }
@@ -119,7 +135,6 @@ package enum LeaderMessage: Hashable, Sendable {
         case .newLeader(let epoch, let text):
             QuorumPacket(.newLeader, epoch, data: text.map { ByteBuffer(bytes: $0.bytes) })
         case .upToDate: QuorumPacket(.upToDate, .none)
-        case .inform(let zxid, let entry): QuorumPacket(.inform, zxid, data: entry)
         case .commitAndActivate(let zxid, let leader):
             QuorumPacket(.commitAndActivate, zxid, data: ByteBuffer(integer: leader.rawValue))
         case .informAndActivate(let zxid, let leader, let entry):
@@ -134,7 +149,7 @@ package enum LeaderMessage: Hashable, Sendable {
         case .succession(let succession): succession.packet
         case .clock(let time): QuorumPacket(.clock, Zxid(time))
         case .extensions(let supporters): QuorumPacket(.extensions, .none, servers: supporters)
-        case .proposal, .commit, .unknown: nil
+        case .proposals, .informs, .commit, .unknown: nil
         }
     }
 

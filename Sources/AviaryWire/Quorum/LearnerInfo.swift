@@ -69,10 +69,7 @@ package struct ForwardedRequest: Hashable, Sendable {
     package var type: Int32
     /// The connection's identities. Nil for a request that the server itself originates.
     package var identities: [Identity]?
-    /// The wire form: session, cxid, type, and the request's record.
-    let data: ByteBuffer
-
-    static let headerByteCount = 16
+    private let record: ByteBuffer
 
     /// The type of a multi that contains Keeper's extensions. Apache's learners forward any multi
     /// without parsing it, so the leader rejects extensions in a multi of the usual type.
@@ -86,26 +83,15 @@ package struct ForwardedRequest: Hashable, Sendable {
         self.cxid = cxid
         self.type = type
         self.identities = identities
-        var data = ByteBuffer()
-        data.reserveCapacity(Self.headerByteCount + body.byteCount)
-        data.writeMultipleIntegers(session.rawValue, cxid, type)
-        data.writeBytes(body)
-        self.data = data
+        record = ByteBuffer(copying: body)
     }
 
-    init(data: ByteBuffer, identities: [Identity]?) throws(WireError) {
-        var reader = JuteReader(data.readableBytesSpan)
-        session = SessionID(try reader.readLong())
-        cxid = try reader.readInt()
-        type = try reader.readInt()
-        self.identities = identities
-        self.data = data
+    package var header: RequestRun.Header {
+        RequestRun.Header(session: session, cxid: cxid, type: type, identities: identities)
     }
 
     /// The request's record.
     package var body: RawSpan {
-        @_lifetime(borrow self) get {
-            data.readableBytesSpan.extracting(droppingFirst: Self.headerByteCount)
-        }
+        @_lifetime(borrow self) get { record.readableBytesSpan }
     }
 }

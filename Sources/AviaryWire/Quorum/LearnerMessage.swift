@@ -15,7 +15,8 @@ package enum LearnerMessage: Hashable, Sendable {
     case ack(Zxid, count: Int = 1)
     case ping(Zxid, touched: [SessionTouch])
     case revalidate(SessionID, timeoutMilliseconds: Int32)
-    case request(ForwardedRequest)
+    /// Each request is a separate packet.
+    case requests(RequestRun)
     /// The heartbeat of a learner that does not serve yet. The number grows while it makes progress.
     case catchingUp(progress: Int64)
     /// The learner's tree does not match the digest of a transaction.
@@ -43,17 +44,12 @@ package enum LearnerMessage: Hashable, Sendable {
         if case .ack = self { true } else { false }
     }
 
-    /// Parses a packet in place. The most frequent types skip the intermediate `QuorumPacket`.
-    init(
-        _ layout: PacketLayout, in buffer: ByteBuffer, _ memo: inout IdentityMemo
-    ) throws(WireError) {
-        switch layout.kind {
-        case .ack: self = .ack(layout.zxid)
-        case .request:
-            let identities = try memo.read(buffer.readableBytesSpan.extracting(layout.identities))
-            let data = try layout.requiredData(in: buffer)
-            self = .request(try ForwardedRequest(data: data, identities: identities))
-        default: try self.init(rare: QuorumPacket(layout, in: buffer, &memo))
+    /// Parses packets in place. The most frequent types skip the intermediate `QuorumPacket`.
+    init(_ run: PacketRun, in buffer: ByteBuffer, _ memo: inout IdentityMemo) throws(WireError) {
+        switch run.first.kind {
+        case .ack: self = .ack(run.first.zxid, count: run.count)
+        case .request: self = .requests(try run.requests(in: buffer))
+        default: try self.init(rare: QuorumPacket(run.first, in: buffer, &memo))
         }
     }
 
@@ -106,10 +102,11 @@ package enum LearnerMessage: Hashable, Sendable {
 
     /// Writes this message's packets; nothing for `unknown`.
     package func write(to buffer: inout ByteBuffer) {
-        if case .ack(let first, let count) = self {
+        switch self {
+        case .ack(let first, let count):
             QuorumPacket.writeRun(.ack, first, count: count, to: &buffer)
-        } else {
-            packet?.write(to: &buffer)
+        case .requests(let run): buffer.writeImmutableBuffer(run.packets)
+        default: packet?.write(to: &buffer)
         }
     }
 
@@ -128,7 +125,6 @@ package enum LearnerMessage: Hashable, Sendable {
             QuorumPacket(
                 .revalidate, .none,
                 data: Self.data(SessionTouch(session, timeoutMilliseconds: timeout)))
-        case .request(let request): Self.packet(request)
         case .catchingUp(let progress): QuorumPacket(.catchingUp, Zxid(progress))
         case .digestMismatch: QuorumPacket(.digestMismatch, .none)
         case .echo(let time): QuorumPacket(.echo, Zxid(time))
@@ -138,7 +134,7 @@ package enum LearnerMessage: Hashable, Sendable {
         case .extensions(let server, let supporters):
             QuorumPacket(.extensions, Zxid(server.rawValue), servers: supporters)
         case .candidacy(let candidacy): candidacy.packet
-        case .ack, .unknown: nil
+        case .ack, .requests, .unknown: nil
         }
     }
 
@@ -161,10 +157,6 @@ package enum LearnerMessage: Hashable, Sendable {
         data.reserveCapacity(touched.count * SessionTouch.byteCount)
         for touch in touched { touch.write(to: &data) }
         return QuorumPacket(kind, zxid, data: data)
-    }
-
-    private static func packet(_ request: ForwardedRequest) -> QuorumPacket {
-        QuorumPacket(.request, .none, data: request.data, identities: request.identities)
     }
 }
 

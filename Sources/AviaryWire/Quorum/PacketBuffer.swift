@@ -24,7 +24,7 @@ package struct PacketBuffer: Sendable {
         bytes = next
     }
 
-    /// Parses a leader's messages and coalesces commits. It stops at a `snap`, which a snapshot
+    /// Parses a leader's messages, and coalesces proposals and commits. It stops at a `snap`, which a snapshot
     /// stream follows.
     ///
     /// - Throws: at the first packet that cannot be read; earlier packets are still consumed and
@@ -32,18 +32,18 @@ package struct PacketBuffer: Sendable {
     package mutating func takeMessages(
         _ decoder: QuorumPacketDecoder, into messages: inout [LeaderMessage]
     ) throws(WireError) {
-        var run = CommitRun()
-        defer { run.end { messages.append($0) } }
-        try takePackets(decoder) { layout, buffer, memo throws(WireError) in
-            let message = try LeaderMessage(layout, in: buffer, &memo)
-            run.pass(message) { messages.append($0) }
+        var commits = CommitRun()
+        defer { commits.end { messages.append($0) } }
+        try takePackets(decoder) { run, buffer, memo throws(WireError) in
+            let message = try LeaderMessage(run, in: buffer, &memo)
+            commits.pass(message) { messages.append($0) }
             if case .snap = message { return false }
             return true
         }
     }
 
     /// Parses a learner's messages into lists, one for each step of the leader's state machine, and
-    /// coalesces ACKs.
+    /// coalesces ACKs and requests.
     ///
     /// An ACK that follows any other kind of message starts a new list. A leader handles ACKs
     /// during a step but requests only afterwards, so within one list an ACK would overtake an
@@ -55,19 +55,14 @@ package struct PacketBuffer: Sendable {
         _ decoder: QuorumPacketDecoder, atMost limit: Int = .max,
         into lists: inout [[LearnerMessage]]
     ) throws(WireError) {
-        try takePackets(decoder, atMost: limit) { layout, buffer, memo throws(WireError) in
-            let message = try LearnerMessage(layout, in: buffer, &memo)
-            let last = lists.count - 1
-            guard last >= 0, let before = lists[last].last else {
-                lists.append([message])
-                return true
-            }
-            if let joined = before.joined(with: message) {
-                lists[last][lists[last].count - 1] = joined
-            } else if message.isAcknowledgement && !before.isAcknowledgement {
+        try takePackets(decoder, atMost: limit) { run, buffer, memo throws(WireError) in
+            let message = try LearnerMessage(run, in: buffer, &memo)
+            let wouldOvertake =
+                message.isAcknowledgement && lists.last?.last?.isAcknowledgement == false
+            if lists.isEmpty || wouldOvertake {
                 lists.append([message])
             } else {
-                lists[last].append(message)
+                lists[lists.count - 1].append(message)
             }
             return true
         }
@@ -77,7 +72,7 @@ package struct PacketBuffer: Sendable {
     @inline(__always)
     private mutating func takePackets(
         _ decoder: QuorumPacketDecoder, atMost limit: Int = .max,
-        _ take: (PacketLayout, ByteBuffer, inout IdentityMemo) throws(WireError) -> Bool
+        _ take: (PacketRun, ByteBuffer, inout IdentityMemo) throws(WireError) -> Bool
     ) throws(WireError) {
         let buffer = bytes
         let span = buffer.readableBytesSpan
@@ -85,9 +80,11 @@ package struct PacketBuffer: Sendable {
         defer { bytes.moveReaderIndex(forwardBy: position) }
         var count = 0
         while count < limit, let layout = try decoder.nextPacket(in: span, from: position) {
-            position = layout.end
-            count += 1
-            guard try take(layout, buffer, &memo) else { return }
+            let run = PacketRun(
+                from: layout, at: position, in: span, decoder, atMost: limit - count)
+            position = run.end
+            count += run.count
+            guard try take(run, buffer, &memo) else { return }
         }
     }
 

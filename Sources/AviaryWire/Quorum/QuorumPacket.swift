@@ -116,10 +116,8 @@ package struct QuorumPacket: Hashable, Sendable {
     }
 
     package func write(to buffer: inout ByteBuffer) {
-        var byteCount = Self.emptyByteCount + (data?.readableBytes ?? 0)
-        for identity in identities ?? [] {
-            byteCount += 8 + identity.scheme.bytes.count + identity.id.bytes.count
-        }
+        let byteCount = Self.byteCount(
+            dataByteCount: data?.readableBytes ?? 0, identities: identities)
         buffer.writeFields(byteCount: byteCount) { fields in
             fields.write(type)
             fields.write(zxid.rawValue)
@@ -128,16 +126,32 @@ package struct QuorumPacket: Hashable, Sendable {
             } else {
                 fields.write(Int32(-1))
             }
-            fields.write(identities.map { Int32($0.count) } ?? -1)
-            for identity in identities ?? [] {
-                fields.write(identity.scheme.bytes)
-                fields.write(identity.id.bytes)
-            }
+            Self.write(identities, to: &fields)
+        }
+    }
+
+    @inline(__always)
+    static func byteCount(dataByteCount: Int, identities: [Identity]?) -> Int {
+        var byteCount = emptyByteCount + dataByteCount
+        guard let identities else { return byteCount }
+        for index in identities.indices {
+            byteCount += 8 + identities[index].scheme.bytes.count + identities[index].id.bytes.count
+        }
+        return byteCount
+    }
+
+    @inline(__always)
+    static func write(_ identities: [Identity]?, to fields: inout JuteFields) {
+        guard let identities else { return fields.write(-1 as Int32) }
+        fields.write(Int32(identities.count))
+        for index in identities.indices {
+            fields.write(identities[index].scheme.bytes)
+            fields.write(identities[index].id.bytes)
         }
     }
 
     /// The size of an empty packet: type, zxid, and the two length fields.
-    private static let emptyByteCount = 20
+    static let emptyByteCount = 20
 }
 
 /// Caches the last parsed identities. A learner's requests come in runs from one client, and each

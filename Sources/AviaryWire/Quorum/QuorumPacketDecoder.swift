@@ -16,18 +16,24 @@ package struct PacketLayout: Sendable {
     fileprivate static let headByteCount = 12
 
     /// - Precondition: `bytes` contains the whole packet.
+    @inline(__always)
     fileprivate init(in bytes: RawSpan, start: Int, data: Int, identities: Int, end: Int) {
         let rawType = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: start, as: Int32.self)
         type = Int32(bigEndian: rawType)
-        let rawZxid = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: start + 4, as: Int64.self)
+        let rawZxid = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: start &+ 4, as: Int64.self)
         zxid = Zxid(Int64(bigEndian: rawZxid))
         let length = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: data, as: Int32.self)
-        self.data = length == -1 ? nil : data + 4..<identities
+        self.data = length == -1 ? nil : data &+ 4..<identities
         self.identities = identities..<end
         self.end = end
     }
 
     package var kind: QuorumPacket.Kind? { QuorumPacket.Kind(rawValue: type) }
+
+    func hasNullIdentities(in bytes: RawSpan) -> Bool {
+        unsafe bytes.unsafeLoadUnaligned(fromByteOffset: identities.lowerBound, as: Int32.self)
+            == -1
+    }
 
     /// The data, as a slice of the buffer; nil for null.
     func data(in buffer: ByteBuffer) -> ByteBuffer? {
@@ -61,37 +67,57 @@ package struct QuorumPacketDecoder: Sendable {
     /// The layout of the next packet; nil if the packet is incomplete.
     ///
     /// - Throws: as soon as an invalid length is seen, without waiting for the payload.
+    @inline(__always)
     package func nextPacket(
         in bytes: RawSpan, from start: Int
     ) throws(WireError) -> PacketLayout? {
-        let data = start + PacketLayout.headByteCount
+        // A position is at most one 32-bit length past the end of the bytes, and so cannot overflow.
+        let data = start &+ PacketLayout.headByteCount
         var position = data
         guard try skipBuffer(in: bytes, &position) else { return nil }
+
         let identities = position
         guard let count = int(in: bytes, at: position) else { return nil }
-        position += 4
-        guard count <= Self.maximumIdentities else { throw .lengthOutOfBounds(count) }
-        let first = position
-        for _ in 0..<2 * max(0, count) {
-            guard try skipBuffer(in: bytes, &position) else { return nil }
-            if position - first > maximumLength {
-                throw .lengthOutOfBounds(Int32(clamping: position - first))
+        position &+= 4
+        if count > 0 {
+            guard let end = try endOfIdentities(count, in: bytes, from: position) else {
+                return nil
             }
+            position = end
         }
+
         return PacketLayout(
             in: bytes, start: start, data: data, identities: identities, end: position)
     }
 
+    /// Nil if the identities have not fully arrived.
+    private func endOfIdentities(
+        _ count: Int32, in bytes: RawSpan, from start: Int
+    ) throws(WireError) -> Int? {
+        guard count <= Self.maximumIdentities else { throw .lengthOutOfBounds(count) }
+        var position = start
+        // Each has a scheme and an id.
+        for _ in 0..<2 &* count {
+            guard try skipBuffer(in: bytes, &position) else { return nil }
+            if position &- start > maximumLength {
+                throw .lengthOutOfBounds(Int32(clamping: position - start))
+            }
+        }
+        return position
+    }
+
     /// Skips a length-prefixed buffer. Returns false if it has not fully arrived.
+    @inline(__always)
     private func skipBuffer(in bytes: RawSpan, _ position: inout Int) throws(WireError) -> Bool {
         guard let length = int(in: bytes, at: position) else { return false }
         guard length >= -1, Int(length) <= maximumLength else { throw .lengthOutOfBounds(length) }
-        position += 4 + max(0, Int(length))
+        position &+= 4 &+ max(0, Int(length))
         return position <= bytes.byteCount
     }
 
+    @inline(__always)
     private func int(in bytes: RawSpan, at position: Int) -> Int32? {
-        guard bytes.byteCount - position >= 4 else { return nil }
+        guard bytes.byteCount &- position >= 4 else { return nil }
         let raw = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: position, as: Int32.self)
         return Int32(bigEndian: raw)
     }

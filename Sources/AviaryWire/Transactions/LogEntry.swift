@@ -50,7 +50,7 @@ package struct LogEntry: WireRecord, Hashable {
         return try probe.readInt() == TxnDigest.currentVersion
     }
 
-    private var byteCount: Int {
+    var byteCount: Int {
         let digestByteCount = digest == nil ? 0 : TxnDigest.byteCount
         return TxnHeader.byteCount + txn.byteCount(type: header.type) + digestByteCount
     }

@@ -33,8 +33,14 @@ package struct TxnHeader: WireRecord, Hashable {
     }
 
     static let byteCount = 32
-    /// The offset of the type field, for callers that need nothing else.
-    package static let typeOffset = 28
+
+    /// Tests the type of an encoded entry, which is its header's last field, without decoding the rest.
+    @inline(__always)
+    static func hasType(_ type: OpCode, entry: RawSpan) -> Bool {
+        guard entry.byteCount >= byteCount else { return false }
+        let raw = unsafe entry.unsafeLoadUnaligned(fromByteOffset: byteCount - 4, as: Int32.self)
+        return Int32(bigEndian: raw) == type.rawValue
+    }
 
     @inline(__always)
     func write(to fields: inout JuteFields) {

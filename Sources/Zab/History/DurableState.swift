@@ -92,7 +92,7 @@ struct DurableState: Sendable {
             base: recovered.proposals.first.map { Zxid($0.zxid.rawValue - 1) }
                 ?? recovered.lastZxid, limit: settings.historyLimit,
             byteLimit: settings.historyByteLimit)
-        for proposal in recovered.proposals { history.append(proposal) }
+        for proposal in recovered.proposals { history.append(ProposalRun(proposal)) }
         precondition(history.last == recovered.lastZxid, "the history ends where the log does")
     }
 
@@ -165,23 +165,21 @@ struct DurableState: Sendable {
 
     // MARK: Disk requests
 
-    mutating func append(_ proposal: Proposal, into effects: inout [QuorumPeer.Effect]) {
-        // A configuration counts for quorums as soon as it is logged.
-        if let next = proposal.configuration { propose(next, into: &effects) }
-        hasAppended(proposal)
-        effects.append(.append(proposal))
-    }
-
-    /// Records a proposal as appended. The caller issues the disk write.
-    mutating func hasAppended(_ proposal: Proposal) {
+    mutating func append(_ run: ProposalRun, into effects: inout [QuorumPeer.Effect]) {
         precondition(!isReplacing, "a log that is replaced is not added to")
-        precondition(proposal.zxid > appended, "a log only grows at its end")
-        if let last = lineage.epochs.last, last.number < Int64(proposal.zxid.epoch) {
-            // The proposal comes from a leader that does not send its lineage.
-            lineage.enter(Int64(proposal.zxid.epoch), after: appended)
+        precondition(run.first > appended, "a log only grows at its end")
+
+        // A configuration counts for quorums as soon as it is logged.
+        if let next = run.configuration { propose(next, into: &effects) }
+
+        // The run comes from a leader that does not send its lineage.
+        if let last = lineage.epochs.last, last.number < Int64(run.first.epoch) {
+            lineage.enter(Int64(run.first.epoch), after: appended)
         }
-        appended = proposal.zxid
-        if keepsHistory { history.append(proposal) }
+
+        appended = run.last
+        if keepsHistory { history.append(run) }
+        effects.append(.append(run))
     }
 
     mutating func accept(_ epoch: Int64, into effects: inout [QuorumPeer.Effect]) {

@@ -8,12 +8,22 @@ import NIOCore
 /// proposals after that point. Source: ZKDatabase.committedLog, ZooKeeper 3.9.5, which has holes in
 /// some versions (ZOOKEEPER-4925).
 package struct ProposalHistory: Sendable {
+    private struct Numbered: Sendable {
+        var run: ProposalRun
+        /// How many proposals the history has had up to the end of this run, including trimmed ones.
+        var end: Int
+    }
+
     /// The zxid that immediately precedes the first proposal.
     package private(set) var base: Zxid
-    private var proposals: Deque<Proposal> = []
+    /// No run is empty.
+    private var runs: Deque<Numbered> = []
+    private var trimmedCount = 0
     /// How many committed proposals are kept.
     private let limit: Int
     private let byteLimit: Int
+    /// The number of proposals.
+    package private(set) var count = 0
     private(set) var byteCount = 0
 
     package init(base: Zxid, limit: Int, byteLimit: Int = .max) {
@@ -22,22 +32,24 @@ package struct ProposalHistory: Sendable {
         self.byteLimit = byteLimit
     }
 
-    package var count: Int { proposals.count }
-    package var last: Zxid { proposals.last?.zxid ?? base }
+    package var last: Zxid { runs.last?.run.last ?? base }
 
     /// Whether the history exceeds its byte limit, although it is trimmed up to this zxid.
     func isFull(after zxid: Zxid) -> Bool { byteCount > byteLimit && base >= zxid }
 
-    /// - Precondition: proposals are appended in zxid order.
-    package mutating func append(_ proposal: Proposal) {
-        precondition(proposal.zxid > last, "a history only grows at its end")
-        if proposal.zxid.epoch == last.epoch && proposal.zxid != last.next {
-            // There is a gap, across which no learner can be synchronized by DIFF.
-            reset(to: proposal.zxid)
-        } else {
-            proposals.append(proposal)
-            byteCount += proposal.bytes.readableBytes
-        }
+    // MARK: Changing
+
+    /// - Precondition: runs are appended in zxid order.
+    package mutating func append(_ run: ProposalRun) {
+        let last = last
+        precondition(run.first > last, "a history only grows at its end")
+        count += run.count
+        byteCount += run.byteCount
+        runs.append(Numbered(run: run, end: trimmedCount + count))
+
+        // No learner can be synchronized by DIFF across a gap, so the history begins after it.
+        let followsGap = run.first.epoch == last.epoch && run.first != last.next
+        if followsGap { removeFirst(count - run.count + 1) }
     }
 
     /// Drops the oldest committed proposals that exceed the limits.
@@ -45,67 +57,108 @@ package struct ProposalHistory: Sendable {
     /// Drops an eighth of the limit at a time, so that most commits do no work here.
     package mutating func trim(committed: Zxid) {
         let surplus = limit / 8 + 1
-        while proposals.count >= limit + surplus,
-            proposals[limit + surplus - 1].zxid <= committed
-        {
-            removeFirst(surplus)
+        if count >= limit + surplus {
+            let excess = count(upTo: committed) - limit
+            if excess >= surplus { removeFirst(excess - excess % surplus) }
         }
-        while byteCount > byteLimit, proposals[0].zxid <= committed { removeFirst(1) }
+        while byteCount > byteLimit, runs[0].run.first <= committed { removeFirst(1) }
     }
 
-    private mutating func removeFirst(_ count: Int) {
-        for index in 0..<count { byteCount -= proposals[index].bytes.readableBytes }
-        base = proposals[count - 1].zxid
-        proposals.removeFirst(count)
+    private mutating func removeFirst(_ number: Int) {
+        count -= number
+        trimmedCount += number
+        var left = number
+        while left > 0 {
+            let removed =
+                runs[0].run.count <= left ? runs.removeFirst().run : runs[0].run.removeFirst(left)
+            left -= removed.count
+            byteCount -= removed.byteCount
+            base = removed.last
+        }
     }
 
     package mutating func truncate(after zxid: Zxid) {
-        if zxid < base {
-            reset(to: zxid)
-            return
-        }
-        while let last = proposals.last, last.zxid > zxid {
-            byteCount -= proposals.removeLast().bytes.readableBytes
+        if zxid < base { return reset(to: zxid) }
+        while last > zxid {
+            var run = runs.removeLast().run
+            count -= run.count
+            byteCount -= run.byteCount
+
+            // The cut may fall inside this run.
+            let kept = run.removeFirst(run.count(upTo: zxid))
+            if !kept.isEmpty { append(kept) }
         }
     }
 
     package mutating func reset(to zxid: Zxid) {
-        proposals.removeAll()
+        runs.removeAll()
+        count = 0
         byteCount = 0
         base = zxid
     }
 
+    // MARK: Reading
+
     package func proposals(after start: Zxid, upTo end: Zxid) -> [Proposal] {
-        Array(proposals[firstIndex(after: start)...].prefix { $0.zxid <= end })
+        var proposals: [Proposal] = []
+        forEachRun(after: start, upTo: end) { proposals += $0 }
+        return proposals
     }
 
     /// The zxid at which the proposals after `start` add up to `byteCount` bytes; nil if the
     /// proposals up to `end` total less.
     func endOfBatch(after start: Zxid, upTo end: Zxid, byteCount: Int) -> Zxid? {
-        proposals[firstIndex(after: start)...].lazy.prefix { $0.zxid <= end }
-            .endOfBatch(byteCount: byteCount)
+        var left = byteCount
+        for index in firstIndex(after: start)..<runs.count {
+            let part = runs[index].run.part(after: start, upTo: end)
+            if part.isEmpty { break }
+            if part.byteCount >= left { return part.endOfBatch(byteCount: left) }
+            left -= part.byteCount
+        }
+        return nil
     }
 
     func hasProposals(after start: Zxid, upTo end: Zxid) -> Bool {
-        let index = firstIndex(after: start)
-        return index < proposals.count && proposals[index].zxid <= end
+        count(upTo: end) > count(upTo: start)
     }
 
-    func forEach(after start: Zxid, upTo end: Zxid, _ body: (Proposal) -> Void) {
-        var index = firstIndex(after: start)
-        while index < proposals.count, proposals[index].zxid <= end {
-            body(proposals[index])
-            index += 1
+    /// Visits the runs in a range of zxids, the first and the last of them cut to fit.
+    func forEachRun(after start: Zxid, upTo end: Zxid, _ body: (ProposalRun) -> Void) {
+        for index in firstIndex(after: start)..<runs.count {
+            let part = runs[index].run.part(after: start, upTo: end)
+            if part.isEmpty { return }
+            body(part)
         }
     }
 
+    private func count(upTo zxid: Zxid) -> Int {
+        let index = firstIndex(after: zxid)
+        if index == runs.count { return count }
+        let numbered = runs[index]
+        return numbered.end - trimmedCount - numbered.run.count + numbered.run.count(upTo: zxid)
+    }
+
+    /// The first run that has a proposal after `start`.
     private func firstIndex(after start: Zxid) -> Int {
         var low = 0
-        var high = proposals.count
+        var high = runs.count
         while low < high {
             let middle = (low + high) / 2
-            if proposals[middle].zxid <= start { low = middle + 1 } else { high = middle }
+            if runs[middle].run.last <= start { low = middle + 1 } else { high = middle }
         }
         return low
+    }
+}
+
+extension Sequence<Proposal> {
+    /// The zxid at which the proposals' cumulative size reaches `byteCount`; nil if their total is
+    /// smaller.
+    func endOfBatch(byteCount: Int) -> Zxid? {
+        var left = byteCount
+        for proposal in self {
+            left -= proposal.bytes.readableBytes
+            if left <= 0 { return proposal.zxid }
+        }
+        return nil
     }
 }

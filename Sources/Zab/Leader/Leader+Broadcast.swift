@@ -4,52 +4,59 @@ import AviaryWire
 extension Leader {
     /// - Returns: false if this leader steps down instead.
     mutating func propose(
-        _ proposal: Proposal, at now: Instant, _ durable: inout DurableState,
+        _ run: ProposalRun, at now: Instant, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) -> Bool {
-        guard let links = broadcast(proposal, at: now, &durable) else {
+        precondition(stage == .broadcasting, "only an established leader proposes")
+        precondition(run.first > lastProposed, "proposals are made in the order of their zxids")
+
+        // The last counter of an epoch is not used, so that the counter never overflows
+        // (ZOOKEEPER-1277).
+        guard run.last.counter < settings.endOfEpoch else {
+            precondition(run.count == 1, "a run ends with the last zxid that its epoch allows")
             stepDown(.zxidsUsedUp)
             return false
         }
-        if let next = proposal.configuration { durable.propose(next, into: &effects) }
-        effects.append(.append(proposal))
-        if !links.isEmpty {
-            effects.append(.sendToLearners(.proposal(proposal.zxid, proposal.bytes), links))
+
+        // The followers log the run while this server does: neither waits for the other's disk.
+        lastProposed = run.last
+        durable.append(run, into: &effects)
+        let followers = followers
+        if !followers.isEmpty { effects.append(.sendToLearners(.proposals(run), followers)) }
+
+        for index in handlers.indices where !handlers[index].isObserver {
+            noteOwed(run.first, by: index, at: now)
         }
         return true
     }
 
-    /// See `QuorumPeer.broadcast`.
-    mutating func broadcast(_ proposal: Proposal, at now: Instant, _ durable: inout DurableState)
-        -> [LinkID]?
-    {
-        precondition(stage == .broadcasting, "only an established leader proposes")
-        precondition(proposal.zxid > lastProposed, "proposals are made in the order of their zxids")
-        // The last counter of an epoch is not used, so that the counter never overflows
-        // (ZOOKEEPER-1277).
-        guard proposal.zxid.counter < settings.endOfEpoch else { return nil }
-        lastProposed = proposal.zxid
-        durable.hasAppended(proposal)
-        followers.update(from: handlers)
-        for index in handlers.indices where !handlers[index].isObserver {
-            noteOwed(proposal.zxid, by: index, at: now)
-        }
-        return followers.links
-    }
+    /// The followers that get proposals, including those that do not serve yet.
+    var followers: [LinkID] { links { $0.isForwarded && !$0.isObserver } }
+    /// The followers that get commits as they happen.
+    var servingFollowers: [LinkID] { links { $0.phase == .active && !$0.isObserver } }
+    var observers: [LinkID] { links { $0.isForwarded && $0.isObserver } }
 
-    mutating func forward(
-        _ proposal: Proposal, to index: Int, at now: Instant,
-        into effects: inout [QuorumPeer.Effect]
-    ) {
-        send(.proposal(proposal.zxid, proposal.bytes), to: index, into: &effects)
-        noteOwed(proposal.zxid, by: index, at: now)
-    }
-
+    /// Starts the clocks for a learner's ACK, unless they run for an earlier proposal.
     private mutating func noteOwed(_ zxid: Zxid, by index: Int, at now: Instant) {
         // A learner does not acknowledge proposals that are committed before it starts serving.
         guard handlers[index].phase == .active else { return }
         if handlers[index].owed == nil { handlers[index].owed = (zxid, now) }
         if handlers[index].timed == nil { handlers[index].timed = (zxid, now) }
+    }
+
+    private mutating func noteAcknowledged(_ zxid: Zxid, by index: Int, at now: Instant) {
+        handlers[index].acknowledged = max(handlers[index].acknowledged, zxid)
+
+        // Progress restarts the wait, so that only a learner that acknowledges nothing times out.
+        if let owed = handlers[index].owed, owed.zxid <= zxid {
+            handlers[index].owed = zxid < lastProposed ? (zxid.next, now) : nil
+        }
+
+        if let timed = handlers[index].timed, timed.zxid <= zxid {
+            acknowledgementTimes.add(
+                now.milliseconds - timed.since.milliseconds, of: handlers[index].server)
+            handlers[index].timed = nil
+        }
     }
 
     mutating func receiveBroadcast(
@@ -63,15 +70,8 @@ extension Leader {
             // the history that they were synchronized with.
             if zxid.beginsEpoch || zxid.epoch < lastProposed.epoch { return }
             guard zxid <= lastProposed else { return refuse(message, from: index, into: &effects) }
-            handlers[index].acknowledged = max(handlers[index].acknowledged, zxid)
-            if let owed = handlers[index].owed, owed.zxid <= zxid {
-                handlers[index].owed = zxid < lastProposed ? (zxid.next, now) : nil
-            }
-            if let timed = handlers[index].timed, timed.zxid <= zxid {
-                acknowledgementTimes.add(
-                    now.milliseconds - timed.since.milliseconds, of: handlers[index].server)
-                handlers[index].timed = nil
-            }
+
+            noteAcknowledged(zxid, by: index, at: now)
             // ACKs that arrive after a quorum was reached refer to proposals that are already
             // committed.
             if zxid > lastCommitted { commit(&durable, into: &effects) }
@@ -85,7 +85,7 @@ extension Leader {
                 handlers[index].received = zxid
             }
             fallthrough
-        case .request, .revalidate, .audited, .treeLimit, .extensions, .reclaim, .candidacy:
+        case .requests, .revalidate, .audited, .treeLimit, .extensions, .reclaim, .candidacy:
             effects.append(
                 .receivedFromLearner(message, handlers[index].server, handlers[index].link))
         case .followerInfo, .observerInfo, .ackEpoch: refuse(message, from: index, into: &effects)
@@ -101,14 +101,17 @@ extension Leader {
     mutating func commit(
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
+        // A leader that a reconfiguration has replaced commits nothing more.
         while successor == nil {
             let waitsForDisk = durable.isBacklogFull || !settings.applies(.diskBypass)
             let reached = min(
                 loggedByQuorum(durable), waitsForDisk ? durable.persisted : durable.appended)
             guard reached > lastCommitted else { return }
+
             guard let next = durable.membership.proposed, next.version <= reached else {
                 return commit(upTo: reached, &durable, into: &effects)
             }
+
             // Commit up to the reconfiguration first: later proposals may need a different quorum.
             commit(upTo: Zxid(next.version.rawValue - 1), &durable, into: &effects)
             answerSyncs(upTo: lastCommitted, isConfirmed: true, into: &effects)
@@ -117,12 +120,14 @@ extension Leader {
     }
 
     func loggedByQuorum(_ durable: borrowing DurableState) -> Zxid {
-        var progress = [
-            LearnerProgress(server: settings.server, acknowledged: durable.persisted)
-        ]
-        for handler in handlers where handler.phase == .active && !handler.isObserver {
+        var progress: [LearnerProgress] = []
+        progress.reserveCapacity(handlers.count + 1)
+        progress.append(LearnerProgress(server: settings.server, acknowledged: durable.persisted))
+        for index in handlers.indices
+        where handlers[index].phase == .active && !handlers[index].isObserver {
             progress.append(
-                LearnerProgress(server: handler.server, acknowledged: handler.acknowledged))
+                LearnerProgress(
+                    server: handlers[index].server, acknowledged: handlers[index].acknowledged))
         }
         return durable.membership.verifier.reached(by: progress)
     }
@@ -132,15 +137,19 @@ extension Leader {
         into effects: inout [QuorumPeer.Effect]
     ) {
         guard reached > lastCommitted else { return }
+
         // A sync is answered before later proposals are committed, so that its client gets
         // responses in request order.
         while let sync = pendingSyncs.first, sync.zxid < reached {
             announce(committed: sync.zxid, durable, into: &effects)
             answerSyncs(upTo: sync.zxid, isConfirmed: true, into: &effects)
         }
+
+        // The learners hear of the commit before this server applies it, so that they work meanwhile.
         if handlers.contains(where: \.isForwarded) {
             announce(committed: reached, durable, into: &effects)
         }
+
         lastCommitted = reached
         answerSyncs(upTo: reached, into: &effects)
         durable.commit(upTo: reached, into: &effects)
@@ -151,19 +160,21 @@ extension Leader {
         committed end: Zxid, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        let (first, count) = (lastCommitted.next, Int(end.rawValue - lastCommitted.rawValue))
-        precondition(first.epoch == end.epoch, "an epoch's proposals are committed in it")
+        let previous = lastCommitted
+        precondition(previous.next.epoch == end.epoch, "an epoch's proposals are committed in it")
         lastCommitted = end
-        if count == 0 { return }
-        servingFollowers.update(from: handlers)
-        if !servingFollowers.links.isEmpty {
-            effects.append(.sendToLearners(.commit(first, count: count), servingFollowers.links))
+        if end == previous { return }
+
+        let followers = servingFollowers
+        if !followers.isEmpty {
+            let count = Int(end.rawValue - previous.rawValue)
+            effects.append(.sendToLearners(.commit(previous.next, count: count), followers))
         }
-        observers.update(from: handlers)
-        if observers.links.isEmpty { return }
-        durable.history.forEach(after: Zxid(first.rawValue - 1), upTo: end) { proposal in
-            let message = LeaderMessage.inform(proposal.zxid, proposal.bytes)
-            effects.append(.sendToLearners(message, observers.links))
+
+        let observers = observers
+        if observers.isEmpty { return }
+        durable.history.forEachRun(after: previous, upTo: end) { run in
+            effects.append(.sendToLearners(.informs(run), observers))
         }
     }
 }

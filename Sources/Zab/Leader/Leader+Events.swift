@@ -17,7 +17,7 @@ extension Leader {
         case .receivedFromLearner(let messages, let link):
             receive(messages, from: link, at: now, &durable, into: &effects)
         case .logRead(let log, let link):
-            logRead(durable.verified(log, settings), for: link, at: now, durable, into: &effects)
+            logRead(durable.verified(log, settings), for: link, durable, into: &effects)
         case .answerSync(let link): sync(for: link, durable, into: &effects)
         case .confirmLeadership: requestConfirmation(into: &effects)
         case .resumed: if isBroadcasting { ping(lastProposed, into: &effects) }

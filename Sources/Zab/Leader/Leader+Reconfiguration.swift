@@ -29,18 +29,18 @@ extension Leader {
         let zxid = next.version
         activate(next, at: zxid, &durable, into: &effects)
         let leader = successor?.id ?? settings.server
-        servingFollowers.update(from: handlers)
-        if !servingFollowers.links.isEmpty {
+
+        if !servingFollowers.isEmpty {
             let message = LeaderMessage.commitAndActivate(zxid, leader: leader)
-            effects.append(.sendToLearners(message, servingFollowers.links))
+            effects.append(.sendToLearners(message, servingFollowers))
         }
-        observers.update(from: handlers)
-        if !observers.links.isEmpty {
-            durable.history.forEach(after: Zxid(zxid.rawValue - 1), upTo: zxid) { proposal in
+        if !observers.isEmpty {
+            for proposal in durable.history.proposals(after: Zxid(zxid.rawValue - 1), upTo: zxid) {
                 let message = LeaderMessage.informAndActivate(zxid, leader: leader, proposal.bytes)
-                effects.append(.sendToLearners(message, observers.links))
+                effects.append(.sendToLearners(message, observers))
             }
         }
+
         lastCommitted = zxid
         durable.commit(upTo: zxid, into: &effects)
         answerSyncs(upTo: zxid, into: &effects)

@@ -71,9 +71,8 @@ extension Leader {
         countConfirmations(durable, into: &effects)
     }
 
-    private mutating func askFollowers(into effects: inout [QuorumPeer.Effect]) {
-        servingFollowers.update(from: handlers)
-        effects.append(.sendToLearners(.confirm(round: rounds.started), servingFollowers.links))
+    private func askFollowers(into effects: inout [QuorumPeer.Effect]) {
+        effects.append(.sendToLearners(.confirm(round: rounds.started), servingFollowers))
     }
 
     mutating func countConfirmations(

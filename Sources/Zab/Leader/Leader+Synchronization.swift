@@ -9,7 +9,7 @@ extension Leader {
     ) {
         precondition(stage >= .synchronizing, "promises precede the history")
         for link in handlers.filter({ $0.phase == .accepted && !$0.isReadingLog }).map(\.link) {
-            if let index = index(of: link) { synchronize(index, at: now, durable, into: &effects) }
+            if let index = index(of: link) { synchronize(index, durable, into: &effects) }
         }
         if stage == .synchronizing {
             guard durable.currentEpoch == epoch,
@@ -44,16 +44,19 @@ extension Leader {
     /// Sends a learner the next part of the history. With the last part, proposals start being
     /// forwarded to it in the same step, so that it misses none.
     mutating func synchronize(
-        _ index: Int, at now: Instant, _ durable: borrowing DurableState, log: [Proposal]? = nil,
+        _ index: Int, _ durable: borrowing DurableState, log: [Proposal]? = nil,
         into effects: inout [QuorumPeer.Effect]
     ) {
         guard bring(index, to: lastCommitted, durable.history, log: log, into: &effects)
         else { return }
+
+        // A follower also needs the proposals in flight. It owes no ACK for them until it serves.
         if !handlers[index].isObserver {
-            for proposal in durable.history.proposals(after: lastCommitted, upTo: lastProposed) {
-                forward(proposal, to: index, at: now, into: &effects)
+            durable.history.forEachRun(after: lastCommitted, upTo: lastProposed) { run in
+                send(.proposals(run), to: index, into: &effects)
             }
         }
+
         // A proposed configuration is committed together with this history, or separately
         // afterwards.
         let configuration = durable.membership.latest.text
@@ -62,11 +65,11 @@ extension Leader {
 
     /// Continues with the log entries that were read for a learner; nil if the read failed.
     mutating func logRead(
-        _ log: [Proposal]?, for link: LinkID, at now: Instant, _ durable: borrowing DurableState,
+        _ log: [Proposal]?, for link: LinkID, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
         guard let index = index(of: link), handlers[index].isReadingLog else { return }
-        synchronize(index, at: now, durable, log: log ?? [], into: &effects)
+        synchronize(index, durable, log: log ?? [], into: &effects)
     }
 
     mutating func drained(
@@ -75,7 +78,7 @@ extension Leader {
     ) {
         guard let index = index(of: link), handlers[index].phase == .streaming else { return }
         progressed(link, at: now)
-        synchronize(index, at: now, durable, into: &effects)
+        synchronize(index, durable, into: &effects)
     }
 
     /// Handles the ACK of NEWLEADER. Some Apache versions also acknowledge each transaction of the

@@ -47,9 +47,6 @@ struct Leader: LearnerMaster, Sendable {
     var establishment: Establishment?
     /// The learners, in the order in which they connected.
     var handlers: [LearnerHandler] = []
-    var followers = LearnerAudience { $0.isForwarded && !$0.isObserver }
-    var servingFollowers = LearnerAudience { $0.phase == .active && !$0.isObserver }
-    var observers = LearnerAudience { $0.isForwarded && $0.isObserver }
     /// The new epoch; tentative while gathering.
     var epoch: Int64
     /// The last zxid when this server was elected.

@@ -17,20 +17,23 @@ extension LearnerMaster {
     ) -> Bool {
         precondition([.accepted, .streaming].contains(handlers[index].phase), "it lacks history")
         handlers[index].isReadingLog = false
+
         let batch =
             handlers[index].phase == .accepted
             ? begin(index, to: last, history, log, into: &effects)
             : nextBatch(for: index, to: last, history, log, into: &effects)
         guard let batch else { return false }
+
         // Observers also receive their history as PROPOSAL and COMMIT packets.
         for proposal in batch {
-            send(.proposal(proposal.zxid, proposal.bytes), to: index, into: &effects)
+            send(.proposals(ProposalRun(proposal)), to: index, into: &effects)
             send(.commit(proposal.zxid), to: index, into: &effects)
         }
+
+        // `last` may be the start of an epoch, which no proposal reaches.
         let sent = batch.last?.zxid ?? handlers[index].synchronizedTo
-        let isDone =
-            sent >= last
-            || sent >= history.base && !history.hasProposals(after: sent, upTo: last)
+        let lacksNothing = sent >= history.base && !history.hasProposals(after: sent, upTo: last)
+        let isDone = sent >= last || lacksNothing
         handlers[index].phase = isDone ? .synchronizing : .streaming
         handlers[index].synchronizedTo = isDone ? last : sent
         if !isDone { effects.append(.awaitDrain(handlers[index].link)) }
@@ -51,6 +54,7 @@ extension LearnerMaster {
             disconnect(index, .tooMany, into: &effects)
             return nil
         }
+
         handlers[index].takesSnapshot = plan == .snapshot
         switch plan {
         case .diff(let zxid, let missing):
@@ -63,7 +67,8 @@ extension LearnerMaster {
             return firstBatch(of: missing)
         case .snapshot:
             effects += [.sendSnapshot(last, link), .awaitDrain(link)]
-            (handlers[index].phase, handlers[index].synchronizedTo) = (.streaming, last)
+            handlers[index].phase = .streaming
+            handlers[index].synchronizedTo = last
         case .readLog(let start, let end):
             handlers[index].isReadingLog = true
             effects.append(.readLog(from: start, through: end, link))
@@ -88,6 +93,8 @@ extension LearnerMaster {
                 after: sent, upTo: last, byteCount: settings.batchByteLimit)
             return history.proposals(after: sent, upTo: end ?? last)
         }
+
+        // The history in memory no longer reaches back to the learner.
         guard let log else {
             handlers[index].isReadingLog = true
             effects.append(.readLog(from: sent, through: history.base, handlers[index].link))

@@ -85,7 +85,20 @@ extension LearnerMaster {
     }
 
     func index(of link: LinkID) -> Int? {
-        handlers.firstIndex { $0.link == link }
+        handlers.indices.first { handlers[$0].link == link }
+    }
+
+    /// The links of the learners that meet a condition.
+    @inline(__always)
+    func links(where isWanted: (borrowing LearnerHandler) -> Bool) -> [LinkID] {
+        // Accessed in place: an iterator would copy each handler.
+        let handlers = handlers
+        var links: [LinkID] = []
+        for index in handlers.indices where isWanted(handlers[index]) {
+            links.reserveCapacity(handlers.count)
+            links.append(handlers[index].link)
+        }
+        return links
     }
 
     mutating func disconnect(
@@ -158,28 +171,5 @@ extension LearnerMaster {
                 disconnect(index, .silent, into: &effects)
             }
         }
-    }
-}
-
-/// A list of learners to broadcast to. It is cached, because every proposal needs it and it rarely
-/// changes.
-struct LearnerAudience: Sendable {
-    private let isMember: @Sendable (LearnerHandler) -> Bool
-    private(set) var links: [LinkID] = []
-
-    init(where isMember: @escaping @Sendable (LearnerHandler) -> Bool) {
-        self.isMember = isMember
-    }
-
-    mutating func update(from handlers: [LearnerHandler]) {
-        var count = 0
-        for handler in handlers where isMember(handler) {
-            guard count < links.count, links[count] == handler.link else {
-                links = handlers.filter { isMember($0) }.map(\.link)
-                return
-            }
-            count += 1
-        }
-        if count < links.count { links.removeLast(links.count - count) }
     }
 }

@@ -8,9 +8,9 @@ extension Learner {
         into effects: inout [QuorumPeer.Effect]
     ) {
         switch message {
-        case .proposal(let zxid, let bytes):
+        case .proposals(let run):
             if isObserver { return }
-            append(Proposal(zxid: zxid, bytes: bytes), &durable, into: &effects)
+            append(run, &durable, into: &effects)
         // Observers ignore commits; a commit without a pending proposal is ignored, as in
         // ZooKeeper.
         case .commit(let zxid, let count):
@@ -22,12 +22,12 @@ extension Learner {
             noteCommits(zxid)
             activate(zxid, leader: leader, &durable, into: &effects)
             applyCommitted(at: now, &durable, into: &effects)
-        case .inform(let zxid, let bytes):
-            append(Proposal(zxid: zxid, bytes: bytes), &durable, into: &effects)
-            if stepDownReason == nil { noteCommits(zxid) }
+        case .informs(let run):
+            append(run, &durable, into: &effects)
+            if stepDownReason == nil { noteCommits(run.first, count: run.count) }
             applyCommitted(at: now, &durable, into: &effects)
         case .informAndActivate(let zxid, let leader, let bytes):
-            append(Proposal(zxid: zxid, bytes: bytes), &durable, into: &effects)
+            append(ProposalRun(Proposal(zxid: zxid, bytes: bytes)), &durable, into: &effects)
             if stepDownReason == nil { noteCommits(zxid) }
             activate(zxid, leader: leader, &durable, into: &effects)
             applyCommitted(at: now, &durable, into: &effects)
@@ -120,14 +120,7 @@ extension Learner {
     mutating func acknowledge(
         _ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
-        while let first = unacknowledged.first, first <= durable.persisted {
-            var count = 0
-            while let zxid = unacknowledged.first, zxid <= durable.persisted,
-                zxid.comes(count, after: first)
-            {
-                unacknowledged.removeFirst()
-                count += 1
-            }
+        while let (first, count) = unacknowledged.popRange(upTo: durable.persisted) {
             if !isObserver { send(.ack(first, count: count), into: &effects) }
         }
     }
@@ -139,15 +132,20 @@ extension Learner {
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         if nextBatch != nil { return }
+
         var end = settings.applies(.diskBypass) ? committed : min(committed, durable.persisted)
-        if durable.history.byteCount > settings.batchByteLimit, settings.applies(.commitBatches),
+        let mayHaveBacklog =
+            durable.history.byteCount > settings.batchByteLimit && settings.applies(.commitBatches)
+        if mayHaveBacklog,
             let batchEnd = durable.history.endOfBatch(
                 after: max(durable.applied, Zxid(epoch: epoch)), upTo: end,
                 byteCount: settings.batchByteLimit),
             batchEnd < end
         {
-            (end, nextBatch) = (batchEnd, now)
+            end = batchEnd
+            nextBatch = now
         }
+
         // A sync is answered after the transactions committed before it are applied, and before
         // later transactions are, so that a client gets its responses in request order.
         while let first = service.late.first, first.after <= max(end, durable.applied) {
@@ -156,6 +154,7 @@ extension Learner {
             effects.append(.receivedFromLeader(first.message))
         }
         apply(upTo: end, &durable, into: &effects)
+
         // Leave the leader only after the client that requested the reconfiguration has been
         // answered.
         if let leaves, leaves.after <= durable.applied {

@@ -225,12 +225,9 @@ extension Learner {
     private mutating func hold(_ message: LeaderMessage, into effects: inout [QuorumPeer.Effect]) {
         held.append(message)
         if isLinkPaused { return }
-        synchronization.heldBytes += 2 * MemoryLayout<LeaderMessage>.stride
-        switch message {
-        case .proposal(_, let bytes), .inform(_, let bytes):
-            synchronization.heldBytes += bytes.readableBytes
-        default: break
-        }
+        let run = message.run
+        synchronization.heldBytes += 2 * MemoryLayout<LeaderMessage>.stride * (run?.count ?? 1)
+        synchronization.heldBytes += run?.byteCount ?? 0
         if isLinkPaused { effects.append(.readLeader(false, link)) }
     }
 
@@ -275,17 +272,16 @@ extension Learner {
         into effects: inout [QuorumPeer.Effect]
     ) {
         switch message {
-        case .proposal(let zxid, let bytes):
-            append(Proposal(zxid: zxid, bytes: bytes), &durable, into: &effects)
+        case .proposals(let run): append(run, &durable, into: &effects)
         case .commit(let zxid, let count): noteCommits(zxid, count: count)
         case .commitAndActivate(let zxid, let leader):
             noteCommits(zxid)
             activate(zxid, leader: leader, &durable, into: &effects)
-        case .inform(let zxid, let bytes):
-            append(Proposal(zxid: zxid, bytes: bytes), &durable, into: &effects)
-            noteCommits(zxid)
+        case .informs(let run):
+            append(run, &durable, into: &effects)
+            noteCommits(run.first, count: run.count)
         case .informAndActivate(let zxid, let leader, let bytes):
-            append(Proposal(zxid: zxid, bytes: bytes), &durable, into: &effects)
+            append(ProposalRun(Proposal(zxid: zxid, bytes: bytes)), &durable, into: &effects)
             noteCommits(zxid)
             activate(zxid, leader: leader, &durable, into: &effects)
         case .newLeader(let zxid, let configuration):
@@ -314,40 +310,46 @@ extension Learner {
     }
 
     mutating func append(
-        _ proposal: Proposal, _ durable: inout DurableState,
+        _ received: ProposalRun, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        if proposal.zxid <= covered { return }
+        var run = received
+        if run.first <= covered { run.removeFirst(run.count(upTo: covered)) }
+        if run.isEmpty { return }
+
+        // A run has no gap inside, so only its first zxid needs a check.
         let last = durable.appended
-        let isNext = proposal.zxid.epoch == last.epoch && proposal.zxid == last.next
-        let isFirst = proposal.zxid.epoch > last.epoch && proposal.zxid.counter == 1
+        let isNext = run.first.epoch == last.epoch && run.first == last.next
+        let isFirst = run.first.epoch > last.epoch && run.first.counter == 1
         guard isNext || isFirst else {
             // Synchronizing from the log again would give the same gap.
             if stage == .synchronizing { return askForSnapshot(into: &effects) }
-            stepDown(.unexpected("proposal \(proposal.zxid) after \(last)"))
+            stepDown(.unexpected("proposal \(run.first) after \(last)"))
             return
         }
-        durable.append(proposal, into: &effects)
-        pending.append(proposal.zxid)
-        unacknowledged.append(proposal.zxid)
+
+        durable.append(run, into: &effects)
+        pending.append(zxidsOf: run)
+        unacknowledged.append(zxidsOf: run)
     }
 
     /// Commits must arrive in proposal order, each for a pending proposal.
     mutating func noteCommits(_ first: Zxid, count: Int = 1) {
-        for offset in 0..<Int64(count) {
-            let zxid = Zxid(first.rawValue + offset)
-            if zxid <= covered { continue }
-            guard pending.first == zxid else {
-                let expected = pending.first.map { "\($0)" } ?? "none"
-                stepDown(.unexpected("commit of \(zxid) in place of \(expected)"))
-                return
-            }
-            pending.removeFirst()
+        let last = first.last(of: count)
+        if last <= covered { return }
+
+        var expected = max(first, covered.next)
+        if pending.first == expected, let range = pending.popRange(upTo: last) {
+            committed = range.first.last(of: range.count)
             // The ACK of NEWLEADER covers the history. Later proposals need their own ACKs, even if
             // they are committed.
-            if stage == .synchronizing { unacknowledged.removeFirst() }
-            committed = zxid
+            if stage == .synchronizing { unacknowledged.popRange(upTo: committed) }
+            if committed == last { return }
+            expected = committed.next
         }
+
+        let oldest = pending.first.map { "\($0)" } ?? "none"
+        stepDown(.unexpected("commit of \(expected) in place of \(oldest)"))
     }
 
     /// Handles UPTODATE: a quorum has the leader's history, so the part of it in this log is
@@ -358,21 +360,32 @@ extension Learner {
         durable.hasEstablished(epoch)
         joinMembers(&durable, into: &effects)
         if stepDownReason != nil { return }
+
         let acknowledgedAt = synchronization.acknowledgedAt
-        (stage, dial, synchronization, service) = (.active, nil, nil, Service())
-        (nextHeartbeat, nextBatch) = (nil, nil)
+        stage = .active
+        service = Service()
+        dial = nil
+        synchronization = nil
+        nextHeartbeat = nil
+        nextBatch = nil
+
+        // The ACKs and commits that had to wait for UPTODATE.
         send(.ack(Zxid(epoch: epoch)), into: &effects)
         acknowledge(durable, into: &effects)
         applyCommitted(at: now, &durable, into: &effects)
+
+        // The tree may enter the epoch only if no transaction of an earlier one is left to apply.
         let isWhole = pending.first.map { Int64($0.epoch) >= epoch } ?? true
         if isWhole { effects.append(.startEpoch(Zxid(epoch: epoch))) }
         if let role { effects.append(.changed(role)) }
+
         if settings.usesObserverMasters, !isObserver {
             let last = isWhole ? max(durable.applied, Zxid(epoch: epoch)) : durable.applied
             observerMaster = ObserverMaster(settings, epoch: epoch, last: last)
             observerMaster?.logsMoves = capabilities.logsMoves
             effects.append(.listen)
         }
+
         // UPTODATE is the reply to the ACK of NEWLEADER, so it counts as an echo of that ACK.
         echoed(acknowledgedAt, at: now)
     }

@@ -73,9 +73,9 @@ struct Learner: Sendable {
     /// being applied.
     var held: Deque<LeaderMessage> = []
     /// Proposals not yet known to be committed.
-    var pending: Deque<Zxid> = []
+    var pending = ZxidQueue()
     /// Proposals still to be acknowledged, including those committed without this server's ACK.
-    var unacknowledged: Deque<Zxid> = []
+    var unacknowledged = ZxidQueue()
     /// The last zxid known to be committed.
     var committed = Zxid.zero
     /// The zxid of the leader's snapshot. An Apache leader may also send transactions that the

@@ -10,7 +10,6 @@ struct ObserverMaster: LearnerMaster, Sendable {
     /// Whether the leader does; see `LogSummary.logsMoves`.
     var logsMoves = false
     var handlers: [LearnerHandler] = []
-    private var observers = LearnerAudience(where: \.isForwarded)
     private(set) var timeline = ZxidTimeline()
     /// Whether this follower's own tree has a digest mismatch. If so, a snapshot from this follower
     /// cannot repair an observer's tree.
@@ -96,7 +95,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
             echo(time &- lag, to: index, into: &effects)
         case (.active, .digestMismatch):
             if !hasMismatch { send(.digestMismatch, to: index, into: &effects) }
-        case (.active, .request), (.active, .revalidate), (.active, .ping), (.active, .extensions),
+        case (.active, .requests), (.active, .revalidate), (.active, .ping), (.active, .extensions),
             (.active, .reclaim):
             effects.append(
                 .receivedFromLearner(message, handlers[index].server, handlers[index].link))
@@ -187,20 +186,20 @@ struct ObserverMaster: LearnerMaster, Sendable {
         appliedUpTo end: Zxid, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        observers.update(from: handlers)
-        if !observers.links.isEmpty {
-            durable.history.forEach(after: last, upTo: end) { proposal in
-                effects.append(.sendToLearners(message(for: proposal), observers.links))
+        let observers = links { $0.isForwarded }
+        if !observers.isEmpty {
+            durable.history.forEachRun(after: last, upTo: end) { run in
+                effects.append(.sendToLearners(message(for: run), observers))
             }
         }
         last = max(last, end)
         changes.removeAll { $0.zxid <= end }
     }
 
-    private func message(for proposal: Proposal) -> LeaderMessage {
-        guard let change = changes.first(where: { $0.zxid == proposal.zxid }) else {
-            return .inform(proposal.zxid, proposal.bytes)
-        }
+    private func message(for run: ProposalRun) -> LeaderMessage {
+        guard let change = changes.first(where: { $0.zxid == run.first }),
+            let proposal = run.reconfiguration
+        else { return .informs(run) }
         return .informAndActivate(change.zxid, leader: change.leader, proposal.bytes)
     }
 }

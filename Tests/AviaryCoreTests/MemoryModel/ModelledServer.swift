@@ -309,9 +309,10 @@ final class ModelledServer {
 
     /// Follows each step of the core.
     private func carryOut() {
+        core.endRun(into: &effects)
         if !effects.disk.isEmpty {
-            for case .append(let proposal) in effects.disk {
-                unsynced = (proposal.zxid, (unsynced?.bytes ?? 0) + proposal.bytes.readableBytes)
+            for case .append(let run) in effects.disk {
+                unsynced = (run.last, (unsynced?.bytes ?? 0) + run.byteCount)
             }
             effects.disk.removeAll()
         }

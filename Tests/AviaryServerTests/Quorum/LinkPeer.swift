@@ -230,7 +230,8 @@ extension LearnerMessage {
         switch self {
         case .followerInfo(let info, _): "info \(info?.server.rawValue ?? -1)"
         case .ack(let zxid, let count): "ack \(zxid.rawValue)" + (count > 1 ? " x\(count)" : "")
-        case .request(let request): "request of \(request.body.byteCount)"
+        case .requests(let run):
+            run.requests.map { "request of \($0.body.byteCount)" }.joined(separator: ", ")
         case .unknown(let type): "unknown \(type)"
         default: "\(self)"
         }
@@ -240,7 +241,9 @@ extension LearnerMessage {
 extension LeaderMessage {
     fileprivate var word: String {
         switch self {
-        case .proposal(let zxid, let entry): "proposal \(zxid.rawValue) of \(entry.readableBytes)"
+        case .proposals(let run):
+            run.map { "proposal \($0.zxid.rawValue) of \($0.bytes.readableBytes)" }.joined(
+                separator: ", ")
         case .commit(let zxid, let count):
             "commit \(zxid.rawValue)" + (count > 1 ? " x\(count)" : "")
         case .snap(let zxid): "snap \(zxid.rawValue)"

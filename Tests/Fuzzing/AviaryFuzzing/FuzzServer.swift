@@ -99,12 +99,15 @@ final class FuzzServer {
 
     private func takeDisk() {
         var snapshots: [TreeSnapshot] = []
+        core.endRun(into: &effects)
         for order in effects.disk {
             switch order {
-            case .append(let proposal):
-                must(unpersisted.last.map { $0 < proposal.zxid } ?? true, "in order")
-                unpersisted.append(proposal.zxid)
-                log.append(Self.reread(proposal.bytes))
+            case .append(let run):
+                for proposal in run {
+                    must(unpersisted.last.map { $0 < proposal.zxid } ?? true, "in order")
+                    unpersisted.append(proposal.zxid)
+                    log.append(Self.reread(proposal.bytes))
+                }
             case .rollLog: break
             case .writeSnapshot(let snapshot): snapshots.append(snapshot)
             case .saveEpochs, .saveSummary, .saveLeaderVoters, .saveMembership, .quarantine,

@@ -75,7 +75,7 @@ struct RecordedConversationTests {
             case .asLeader(.ping): self == .leaderPing
             case .asLeader: self == .leaderOther
             case .asLearner(.ping): self == .ping
-            case .asLearner(.request), .asLearner(.revalidate): self == .request
+            case .asLearner(.requests), .asLearner(.revalidate): self == .request
             case .asLearner: self == .learnerOther
             }
         }

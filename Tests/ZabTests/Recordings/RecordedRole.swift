@@ -95,7 +95,8 @@ struct RecordedRole: CustomTestStringConvertible {
         var last = Zxid(epoch: epoch)
         for message in recording.messages where message.sender == id {
             switch message.content {
-            case .fromLeader(.proposal(let zxid, let bytes)): sent[zxid] = bytes
+            case .fromLeader(.proposals(let run)):
+                for proposal in run { sent[proposal.zxid] = proposal.bytes }
             case .fromLeader(.diff(let zxid)), .fromLeader(.snap(let zxid)): last = max(last, zxid)
             default: break
             }

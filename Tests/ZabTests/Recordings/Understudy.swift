@@ -114,11 +114,11 @@ struct Understudy: ~Copyable {
     mutating func act(_ message: Recording.Message) {
         pass(to: message.time)
         switch message.content {
-        case .fromLearner(.request), .fromLearner(.revalidate):
+        case .fromLearner(.requests), .fromLearner(.revalidate):
             guard case .fromLearner(let said) = message.content else { return }
             step(.forward(said))
-        case .fromLeader(.proposal(let zxid, let bytes)) where zxid > lastProposed:
-            propose(Proposal(zxid: zxid, bytes: bytes))
+        case .fromLeader(.proposals(let run)):
+            for proposal in run where proposal.zxid > lastProposed { propose(proposal) }
         case .fromLeader(.revalidated(let session, let isValid)):
             let answer = LeaderMessage.revalidated(session, isValid: isValid)
             step(.answer(answer, LinkID(UInt64(message.connection))))
@@ -154,7 +154,7 @@ struct Understudy: ~Copyable {
 
     private mutating func carryOut(_ effect: QuorumPeer.Effect) {
         switch effect {
-        case .append(let proposal): done.append(.persisted(proposal.zxid))
+        case .append(let run): done.append(.persisted(run.last))
         case .reloadTree: done.append(.treeReloaded)
         case .saveEpochs: done.append(.epochsSaved)
         case .truncate(let zxid): done.append(.truncated(after: zxid))
@@ -169,8 +169,8 @@ struct Understudy: ~Copyable {
         case .sendToLeader(let message, _): sayToLeader(message)
         case .answerPing(let zxid, _): sayToLeader(.ping(zxid, touched: []))
         case .connect(_, let link): leaderLink = link
-        case .receivedFromLearner(.request(let request), _, let link):
-            guard request.type == OpCode.sync.rawValue else { return }
+        case .receivedFromLearner(.requests(let run), _, let link):
+            guard run.requests.map(\.type) == [OpCode.sync.rawValue] else { return }
             if peer.role == .leading {
                 done.append(.answerSync(link))
             } else {
