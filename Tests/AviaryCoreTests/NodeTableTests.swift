@@ -129,6 +129,17 @@ struct NodeTableTests {
         for tables in snapshots + [live] { tables.check() }
     }
 
+    @Test func `a chunk that is emptied during a snapshot leaves its arena to the snapshot`() {
+        var live = Tables()
+        let ids = (0..<128).map { live.insert(Node(name: [1], data: Self.bytes(199, from: $0))) }
+        let snapshot = live
+
+        for id in ids[..<NodeChunk.size] { live.remove(id) }
+        #expect(live.table.wasteBytes == 0)
+        live.check()
+        snapshot.check()
+    }
+
     @Test(arguments: [1, 0])
     func `deletes repack a chunk only at the end of their transaction`(keptCount: Int) {
         var live = Tables()

@@ -165,7 +165,9 @@ struct NodeTable: Sendable {
         let wasWasteful = chunk.isWasteful
         if chunk.loose.contains(id.slot) { looseCount -= 1 }
         let block = chunk.vacate(id.slot)
-        if chunk.isWasteful, !wasWasteful { thinned.append(Int32(id.chunk)) }
+        // A chunk that waits for a snapshot to end need wait no longer once it is empty.
+        let isDue = chunk.isWasteful && (!wasWasteful || chunk.nodeCount == 0)
+        if isDue { thinned.append(Int32(id.chunk)) }
         count -= 1
 
         if chunk.nodeCount == 0 {
