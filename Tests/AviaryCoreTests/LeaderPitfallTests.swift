@@ -207,6 +207,33 @@ struct LeaderPitfallTests {
         #expect(harness.core.tree.find("/c") == nil)
     }
 
+    @Test func `a leader that exhausts its epoch's zxids while it reaps stops proposing`() {
+        // The session and two emptied containers use up the seven zxids.
+        let harness = leader(endOfEpoch: 8)
+        for path in ["/c", "/d"] {
+            let requests = [
+                ForwardedRequest(.createContainer, session: session, cxid: 1) {
+                    $0.writeCreate(path, flags: 4)
+                },
+                ForwardedRequest(.create, session: session, cxid: 2) {
+                    $0.writeCreate(path + "/a")
+                },
+                ForwardedRequest(.delete, session: session, cxid: 3) {
+                    $0.writeVersion(path + "/a")
+                },
+            ]
+            for request in requests { harness.fromLearner(.request(request)) }
+        }
+
+        let touch = SessionTouch(session, timeoutMilliseconds: 10_000)
+        for _ in 0..<62 where harness.core.role == .leading {
+            harness.fromLearner(.ping(harness.core.tree.lastProcessedZxid, touched: [touch]))
+            harness.advance(milliseconds: 1000)
+        }
+        #expect(harness.core.peer.lastStepDownReason == .zxidsUsedUp)
+        #expect(harness.appended.count == 7)
+    }
+
     /// A list of all ephemerals may be longer than what any server can read.
     @Test func `ZOOKEEPER-4306: a session with very many ephemerals ends with a short transaction`()
         throws

@@ -114,7 +114,8 @@ extension ServerCore {
 
     /// Scans for reapable nodes, and proposes the next batch of deletes.
     mutating func reap() {
-        for path in reaper.scan(database.tree, settings, at: now) {
+        // A leader that runs out of zxids steps down.
+        for path in reaper.scan(database.tree, settings, at: now) where isLeading {
             guard let txn = pipeline.prepareReaping(of: path, in: database.tree, at: now) else {
                 continue
             }
