@@ -64,8 +64,8 @@ package struct ServerSettings: Hashable, Sendable {
     /// The write window that a leader enforces for each learner, because Apache servers and earlier
     /// releases do not enforce `writeWindowBytes` themselves.
     package var learnerWindowBytes = 4 << 20
-    /// The size at which a run of proposals or forwarded requests ends. A run is freed as a whole, so
-    /// this bounds what the history retains beyond its limit. It is just below a power of two, to
+    /// The size at which this server ends its run of proposals or forwarded requests. A run is freed
+    /// as a whole, so it must be small beside the history. The size is just below a power of two, to
     /// which buffers round their capacity.
     package var maximumRunBytes = 60 << 10
     /// Maximum reply bytes that one socket read may produce, since small requests can have large

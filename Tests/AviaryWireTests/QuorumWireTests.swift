@@ -186,10 +186,9 @@ func takePackets(
     from buffer: inout ByteBuffer, maximumLength: Int = QuorumPacketDecoder.defaultMaximumLength
 ) throws -> [QuorumPacket] {
     let decoder = QuorumPacketDecoder(maximumLength: maximumLength)
-    var memo = IdentityMemo()
     var packets: [QuorumPacket] = []
     while let layout = try decoder.nextPacket(in: buffer.readableBytesSpan, from: 0) {
-        packets.append(try QuorumPacket(layout, in: buffer, &memo))
+        packets.append(try QuorumPacket(layout, in: buffer))
         buffer.moveReaderIndex(forwardBy: layout.end)
     }
     return packets

@@ -1,7 +1,8 @@
-import AviaryWire
 import NIOCore
 import TestSupport
 import Testing
+
+@testable import AviaryWire
 
 @Suite(.unit)
 struct RunTests {
@@ -101,7 +102,7 @@ struct RunTests {
         let taken = writer.takeRun()
         let run = try #require(taken)
         #expect(Array(run) == proposals([entry(1), entry(2)]))
-        #expect(run.capacity < 3 * run.byteCount)
+        #expect(run.packets.capacity < 3 * run.byteCount)
     }
 
     @Test func `a run that was taken does not change when the next is written`() throws {

@@ -71,6 +71,11 @@ extension ConnectionTable {
         return kind == .write || kind == .keeperWrite
     }
 
+    static func isMulti(_ frame: RawSpan) -> Bool {
+        let code = code(of: frame)
+        return code == .multi || code == .multiRead
+    }
+
     private static func code(of frame: RawSpan) -> OpCode? {
         var reader = JuteReader(frame)
         return (try? RequestHeader(from: &reader)).flatMap { OpCode(rawValue: $0.type) }

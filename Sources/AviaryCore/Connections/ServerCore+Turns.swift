@@ -157,7 +157,9 @@ extension ServerCore {
                     mayRefuse
                     ? connections.admission(of: frame, on: slot, database.access, &context) : .admit
                 // Prefetching overlaps the cache misses of several look-ups, so a lone one gains nothing.
-                if offset >= prefetched, range.upperBound < bytes.byteCount || frame.isMulti {
+                if offset >= prefetched,
+                    range.upperBound < bytes.byteCount || ConnectionTable.isMulti(frame)
+                {
                     prefetched = tree.prefetch(requests: bytes, from: offset)
                 }
                 if range.count > SetWatchesCursor.sliceBytes,
@@ -194,14 +196,5 @@ extension ServerCore {
             connections.close(slot, .malformed(error), &context)
         }
         return (connections[slot].phase == .closing ? bytes.byteCount : offset, nil)
-    }
-}
-
-extension RawSpan {
-    /// Whether this request has several operations.
-    fileprivate var isMulti: Bool {
-        var reader = JuteReader(self)
-        let type = try? RequestHeader(from: &reader).type
-        return type == OpCode.multi.rawValue || type == OpCode.multiRead.rawValue
     }
 }

@@ -39,8 +39,7 @@ extension ServerCore {
     }
 
     private mutating func proposeOpenRun() {
-        guard let run = pipeline.openRun.takeRun() else { return }
-        pipeline.inFlight.append(run, at: now.monotonicMilliseconds)
+        guard let run = pipeline.takeOpenRun() else { return }
         drive(.propose(run))
 
         // A leader that has run out of zxids steps down instead. Its entry would otherwise be applied

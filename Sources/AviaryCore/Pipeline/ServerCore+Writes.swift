@@ -145,7 +145,7 @@ extension ServerCore {
         as code: OpCode, _ requestedCodes: [Int: OpCode]? = nil, xid: Int32,
         for connection: ConnectionID?
     ) {
-        let byteCount = pipeline.finishDraft()
+        let byteCount = pipeline.finishDraft(at: now)
         let zxid = pipeline.lastProposed
         if connection != nil {
             let caller = InFlight.Caller(

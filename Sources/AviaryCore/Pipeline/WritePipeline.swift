@@ -13,6 +13,8 @@ struct WritePipeline: ~Copyable, Sendable {
     var inFlight = InFlight()
     /// The open run: the transactions that are prepared, and that the quorum peer has not seen yet.
     var openRun = LogEntryWriter()
+    /// When the open run got its first transaction, in monotonic milliseconds.
+    private var openedAt: Int64 = 0
 
     init(_ settings: ServerSettings, _ access: AccessControl, for tree: borrowing DataTree) {
         preparer = WritePreparer(settings, access, digest: tree.digest)
@@ -134,9 +136,17 @@ struct WritePipeline: ~Copyable, Sendable {
     ///
     /// - Returns: the size of the entry.
     @inline(__always)
-    mutating func finishDraft() -> Int {
+    mutating func finishDraft(at now: Now) -> Int {
+        if openRun.count == 0 { openedAt = now.monotonicMilliseconds }
         lastProposed = lastProposed.next
         return openRun.finish()
+    }
+
+    /// Queues the open run until it is committed; nil if it is empty. The caller proposes it.
+    mutating func takeOpenRun() -> ProposalRun? {
+        guard let run = openRun.takeRun() else { return nil }
+        inFlight.append(run, at: openedAt)
+        return run
     }
 
     /// Queues a request that has no transaction, and waits for all earlier ones.

@@ -10,6 +10,7 @@ package struct Adler32: Hashable, Sendable {
 
     private static let modulus: UInt64 = 65521
     /// The number of bytes summed between two modulo reductions; far too few to overflow 64 bits.
+    /// It is also the most for which `aviary_adler32_add` uses AVX2.
     private static let runByteCount = 1 << 20
 
     package init() {}

@@ -46,12 +46,12 @@ package enum LeaderMessage: Hashable, Sendable {
     case unknown(type: Int32)
 
     /// Parses packets in place. The most frequent types skip the intermediate `QuorumPacket`.
-    init(_ run: PacketRun, in buffer: ByteBuffer, _ memo: inout IdentityMemo) throws(WireError) {
+    init(_ run: PacketRun, in buffer: ByteBuffer) throws(WireError) {
         switch run.first.kind {
         case .proposal: self = .proposals(try run.proposals(in: buffer))
         case .inform: self = .informs(try run.proposals(in: buffer))
         case .commit: self = .commit(run.first.zxid, count: run.count)
-        default: try self.init(rare: QuorumPacket(run.first, in: buffer, &memo))
+        default: try self.init(rare: QuorumPacket(run.first, in: buffer))
         }
     }
 
@@ -67,7 +67,7 @@ package enum LeaderMessage: Hashable, Sendable {
     package var estimatedByteCount: Int {
         switch self {
         case .proposals(let run), .informs(let run):
-            run.byteCount + run.count * QuorumPacket.emptyByteCount
+            run.packets.readableBytes
         case .commit(_, let count): count * QuorumPacket.emptyByteCount
         default: QuorumPacket.emptyByteCount
         }

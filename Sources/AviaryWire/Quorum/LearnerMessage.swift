@@ -45,11 +45,11 @@ package enum LearnerMessage: Hashable, Sendable {
     }
 
     /// Parses packets in place. The most frequent types skip the intermediate `QuorumPacket`.
-    init(_ run: PacketRun, in buffer: ByteBuffer, _ memo: inout IdentityMemo) throws(WireError) {
+    init(_ run: PacketRun, in buffer: ByteBuffer) throws(WireError) {
         switch run.first.kind {
         case .ack: self = .ack(run.first.zxid, count: run.count)
         case .request: self = .requests(try run.requests(in: buffer))
-        default: try self.init(rare: QuorumPacket(run.first, in: buffer, &memo))
+        default: try self.init(rare: QuorumPacket(run.first, in: buffer))
         }
     }
 

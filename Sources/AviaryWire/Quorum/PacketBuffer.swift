@@ -7,7 +7,6 @@ package import NIOCore
 /// kept for lagging learners retains only the bytes that were received with it.
 package struct PacketBuffer: Sendable {
     package var bytes = ByteBuffer()
-    private var memo = IdentityMemo()
 
     package init() {}
 
@@ -34,8 +33,8 @@ package struct PacketBuffer: Sendable {
     ) throws(WireError) {
         var commits = CommitRun()
         defer { commits.end { messages.append($0) } }
-        try takePackets(decoder) { run, buffer, memo throws(WireError) in
-            let message = try LeaderMessage(run, in: buffer, &memo)
+        try takePackets(decoder) { run, buffer throws(WireError) in
+            let message = try LeaderMessage(run, in: buffer)
             commits.pass(message) { messages.append($0) }
             if case .snap = message { return false }
             return true
@@ -55,8 +54,8 @@ package struct PacketBuffer: Sendable {
         _ decoder: QuorumPacketDecoder, atMost limit: Int = .max,
         into lists: inout [[LearnerMessage]]
     ) throws(WireError) {
-        try takePackets(decoder, atMost: limit) { run, buffer, memo throws(WireError) in
-            let message = try LearnerMessage(run, in: buffer, &memo)
+        try takePackets(decoder, atMost: limit) { run, buffer throws(WireError) in
+            let message = try LearnerMessage(run, in: buffer)
             let wouldOvertake =
                 message.isAcknowledgement && lists.last?.last?.isAcknowledgement == false
             if lists.isEmpty || wouldOvertake {
@@ -72,7 +71,7 @@ package struct PacketBuffer: Sendable {
     @inline(__always)
     private mutating func takePackets(
         _ decoder: QuorumPacketDecoder, atMost limit: Int = .max,
-        _ take: (PacketRun, ByteBuffer, inout IdentityMemo) throws(WireError) -> Bool
+        _ take: (PacketRun, ByteBuffer) throws(WireError) -> Bool
     ) throws(WireError) {
         let buffer = bytes
         let span = buffer.readableBytesSpan
@@ -84,7 +83,7 @@ package struct PacketBuffer: Sendable {
                 from: layout, at: position, in: span, decoder, atMost: limit - count)
             position = run.end
             count += run.count
-            guard try take(run, buffer, &memo) else { return }
+            guard try take(run, buffer) else { return }
         }
     }
 

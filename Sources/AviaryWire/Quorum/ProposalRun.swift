@@ -14,7 +14,7 @@ package struct ProposalRun: Sendable {
     package private(set) var first: Zxid
     package private(set) var count: Int
     /// PROPOSAL packets, or INFORM packets.
-    private var packets: ByteBuffer
+    private(set) var packets: ByteBuffer
 
     /// - Precondition: `packets` are `count` packets of one type, each with data and no identities.
     init(first: Zxid, count: Int, packets: ByteBuffer) {
@@ -38,11 +38,8 @@ package struct ProposalRun: Sendable {
 
     /// The size of the entries, without their packets' framing. Limits count this.
     package var byteCount: Int {
-        packets.readableBytes - count * (Self.prefixByteCount + Self.suffixByteCount)
+        packets.readableBytes - count * QuorumPacket.emptyByteCount
     }
-
-    /// The memory that the run retains, if it is not a slice.
-    package var capacity: Int { packets.capacity }
 
     /// How many of the proposals come at or before a zxid.
     package func count(upTo zxid: Zxid) -> Int {
@@ -126,7 +123,7 @@ package struct ProposalRun: Sendable {
         var offset = start
         forEachEntry { _, entry in
             buffer.setInteger(kind.rawValue, at: offset)
-            offset += Self.prefixByteCount + entry.byteCount + Self.suffixByteCount
+            offset += QuorumPacket.emptyByteCount + entry.byteCount
         }
     }
 

@@ -58,13 +58,13 @@ package struct QuorumPacket: Hashable, Sendable {
     package var kind: Kind? { Kind(rawValue: type) }
 
     /// Creates a packet whose data is a slice of `buffer`, and so retains the whole buffer.
-    package init(
-        _ layout: PacketLayout, in buffer: ByteBuffer, _ memo: inout IdentityMemo
-    ) throws(WireError) {
+    package init(_ layout: PacketLayout, in buffer: ByteBuffer) throws(WireError) {
         type = layout.type
         zxid = layout.zxid
         data = layout.data(in: buffer)
-        identities = try memo.read(buffer.readableBytesSpan.extracting(layout.identities))
+        var reader = JuteReader(buffer.readableBytesSpan)
+        try reader.skip(layout.identities.lowerBound)
+        identities = try Self.readIdentities(from: &reader)
     }
 
     fileprivate static func readIdentities(

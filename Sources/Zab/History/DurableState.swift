@@ -172,7 +172,7 @@ struct DurableState: Sendable {
         // A configuration counts for quorums as soon as it is logged.
         if let next = run.configuration { propose(next, into: &effects) }
 
-        // The run comes from a leader that does not send its lineage.
+        // A leader that does not send its lineage shows a new epoch only by its zxids.
         if let last = lineage.epochs.last, last.number < Int64(run.first.epoch) {
             lineage.enter(Int64(run.first.epoch), after: appended)
         }

@@ -24,11 +24,7 @@ extension LearnerMaster {
             : nextBatch(for: index, to: last, history, log, into: &effects)
         guard let batch else { return false }
 
-        // Observers also receive their history as PROPOSAL and COMMIT packets.
-        for proposal in batch {
-            send(.proposals(ProposalRun(proposal)), to: index, into: &effects)
-            send(.commit(proposal.zxid), to: index, into: &effects)
-        }
+        send(batch, from: history, to: index, into: &effects)
 
         // `last` may be the start of an epoch, which no proposal reaches.
         let sent = batch.last?.zxid ?? handlers[index].synchronizedTo
@@ -38,6 +34,27 @@ extension LearnerMaster {
         handlers[index].synchronizedTo = isDone ? last : sent
         if !isDone { effects.append(.awaitDrain(handlers[index].link)) }
         return isDone
+    }
+
+    /// Sends each proposal with its COMMIT. Observers also receive their history in this form.
+    private func send(
+        _ batch: [Proposal], from history: ProposalHistory, to index: Int,
+        into effects: inout [QuorumPeer.Effect]
+    ) {
+        guard let first = batch.first?.zxid, let last = batch.last?.zxid else { return }
+        func sendCommitted(_ proposal: ProposalRun) {
+            send(.proposals(proposal), to: index, into: &effects)
+            send(.commit(proposal.first), to: index, into: &effects)
+        }
+
+        // Entries from the log are copied into packets. The history has the packets of later ones.
+        for proposal in batch where proposal.zxid <= history.base {
+            sendCommitted(ProposalRun(proposal))
+        }
+        history.forEachRun(after: Zxid(first.rawValue - 1), upTo: last) { run in
+            var rest = run
+            while !rest.isEmpty { sendCommitted(rest.removeFirst(1)) }
+        }
     }
 
     /// Sends DIFF, TRUNC or SNAP.
