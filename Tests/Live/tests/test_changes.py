@@ -245,6 +245,10 @@ class Faults(FeedCase):
         wait_until(lambda: leader.logged(b"uncommitted"))
         members.kill_all()
         members.start_some(*(follower.identity for follower in followers))
+        # The former leader's log is replaced by a snapshot, so it would rightly call the mirror's cursor expired.
+        successor = members.wait_for_leader()
+        successor.client().create(f"{writer.path}/resumed")
+        mirror.wait_for(feed.subtree(successor, writer.path))
         leader.spawn()
         members.wait_until_in_step()
         self.assertFalse(leader.logged(b"uncommitted"))
