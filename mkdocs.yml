@@ -140,4 +140,5 @@ nav:
       - repository/Tests/README.md
       - repository/Tests/Live/README.md
       - Seeds that miss a time limit: repository/Tests/missed-time-limits.md
+      - The tests of the memory rules: repository/Tests/memory-rules.md
       - repository/Packaging/README.md
