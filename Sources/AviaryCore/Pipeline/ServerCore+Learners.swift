@@ -7,10 +7,7 @@ import Zab
 /// Source: LearnerHandler.run and LeaderZooKeeperServer, ZooKeeper 3.9.5.
 extension ServerCore {
     mutating func receive(_ message: LearnerMessage, from server: ServerID, over link: LinkID) {
-        if case .requests = message {
-        } else {
-            noteExtensions(in: message, from: server, over: link)
-        }
+        noteExtensions(in: message, from: server, over: link)
         if isLearner { return relay(message, from: link) }
         // An earlier message from the same socket read may have caused a step-down.
         guard isLeading else { return }
