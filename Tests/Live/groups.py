@@ -22,7 +22,7 @@ GROUPS = {
     "console": "console console_* http_limits monitoring prometheus",
     "chart": "chart container kubernetes kubernetes_*",
     "examples": "example_libraries example_systems examples fault_matrix midonet midonet_* opennetvm_frames",
-    "manual": "manual procedures site",
+    "manual": "manual procedures promises site",
 }
 
 # These depend on default or short timeouts, and so does every class with `has_real_timeouts`.

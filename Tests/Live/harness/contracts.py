@@ -1,7 +1,8 @@
 """Observes the behavior that scripts and monitoring rely on, one fact a line, for Scripts/check-api.
 
-A fact is an exit status, a JSON field and its type, a line of text with its numbers masked, an HTTP status, or a
-metric with its type and labels. To guard a new command or route, add it here and run Scripts/check-api --update.
+A fact is an exit status, a JSON field and its type, an HTTP status, or a metric with its type and labels. Text is a fact,
+with its numbers masked, only where it is Apache's or a list for scripts. To guard a command or route that the manual
+shows, add it here and run Scripts/check-api --update.
 """
 
 import contextlib
@@ -24,6 +25,9 @@ JSON_TYPES = {str: "string", bool: "boolean", int: "number", float: "number", li
 VARIABLE = re.compile(r"\b(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun) [A-Z][a-z]{2}\b|0x[0-9a-f]+"
                       r"|(?:(?<!\w)-)?\d+(?:\.\d+)*(?:-rc\.\d+)?")
 
+# The commands whose text is promised: those of zkCli, and those that list names for scripts. Other text is for people.
+PROMISED_TEXT = re.compile(r"shell -q -server \S+ (?!du |tree |watch )|doctor --list|lock .*grep -o \^AVIARY_")
+
 # Each runs as text and with --json, in a new folder with `data`, `other`, `damaged` and `zoo.cfg`.
 FILE_COMMANDS = (
     "log data --data", "log data --verify", "log damaged --verify", "log missing", "snapshot data --replay --data",
@@ -32,10 +36,9 @@ FILE_COMMANDS = (
     "data set-aside missing", "backup data out", "backup damaged out", "backup data other", "restore data out",
     "restore data out --to-zxid 0x7f00000000", "restore data other", "config check zoo.cfg", "config check missing",
 )
-# Their text is prose for people, so only JSON and exit statuses are recorded.
 SETUP_COMMANDS = (
     "init orders --servers localhost,localhost,localhost --json", "certificates check orders --json",
-    "certificates renew orders --all --json", "certificates check missing", "simulate --seed 1 --json",
+    "certificates renew orders --all --json", "certificates check missing", "simulate --seed 1",
     "doctor --list", "server missing", "no-such-command", "init orders --clients app --json",
     "certificates revoke orders app --json", "certificates revoke orders nobody",
     "certificates rotate-ca orders retire", "certificates rotate-ca orders add --json",
@@ -61,25 +64,13 @@ SERVER_COMMANDS = (
     "elect /lead --server {server} -- sh -c 'exit 7'",
     "bench {server} --operations 100 --nodes 10 --warm-up 0 --json", "doctor {absent} --json",
 )
+# Of the console's routes, only those whose answers the manual shows. The others change with the console's pages.
 GET_ROUTES = (
-    "/", "/metrics", "/livez", "/readyz", "/missing", "/commands", "/api/state", "/api/ensemble", "/api/sessions",
-    "/api/watches", "/api/storage", "/api/findings", "/api/settings", "/api/login", "/api/children?path=/app",
-    "/api/node?path=/app", "/api/node?path=/missing", "/api/history?path=/app", "/api/below?path=/app", "/api/compare",
+    "/", "/metrics", "/livez", "/readyz", "/missing", "/commands", "/api/ensemble", "/api/history?path=/app",
     "/api/search?path=/&text=app", "/api/export?path=/app",
 )
 COMMAND_ALIASES = ("conf", "config", "cons", "crst", "env", "envi", "gtmk", "icfg", "isro", "lead", "lsnp", "mntr",
                    "obsr", "orst", "srst", "srvr", "stat", "stmk", "sysp", "wchc", "wchp", "wchs", "snap", "rest")
-POST_ROUTES = {
-    "login": {"user": "super", "password": "secret"},
-    "unlock": {},
-    "create": {"path": "/page", "data": "", "acl": "world:anyone:cdrwa"},
-    "set": {"path": "/page", "data": "", "version": 0},
-    "acl": {"path": "/page", "acl": "world:anyone:cdrwa", "version": 0},
-    "delete": {"path": "/page", "version": 1, "below": 0},
-    "close": {"session": "0x1"},
-    "lock": {},
-    "logout": {},
-}
 
 
 def fields(value, path=""):
@@ -118,7 +109,12 @@ def finish(process, command, folder):
         output = process.communicate(timeout=60)[0].replace(str(folder), ".")
     finally:
         process.kill()
-    return [f"{command}: {fact}" for fact in (f"exits with {process.returncode}", *shape(output))]
+    return outcome(command, process.returncode, output)
+
+
+def outcome(command, status, output):
+    promised = [fact for fact in shape(output) if PROMISED_TEXT.match(command) or not fact.startswith("prints ")]
+    return [f"{command}: {fact}" for fact in (f"exits with {status}", *promised)]
 
 
 def run(command, folder, **values):
@@ -244,8 +240,8 @@ def membership_commands():
 def response(route, status, headers, body):
     kind = headers.get("Content-Type", "").partition(";")[0]
     yield f"{route}: {status} {kind}".strip()
-    # The fields of `monitor` are recorded with the metrics; findings depend on the machine.
-    if kind == "application/json" and not route.endswith(("/monitor", "/findings", *COMMAND_ALIASES)):
+    # The fields of `monitor` are recorded with the metrics.
+    if kind == "application/json" and not route.endswith(("/monitor", *COMMAND_ALIASES)):
         yield from (f"{route}: {fact}" for fact in shape(body))
     elif "/commands/" in route and kind == "application/json":
         yield f"{route}: runs {json.loads(body)['command']}"
@@ -255,23 +251,12 @@ def routes(http):
     superuser = {"Authorization": f"digest {harness.SUPER_USER}"}
     commands = re.findall(r'href="([^"]+)"', http.ask("/commands")[2])
     for path in (*GET_ROUTES, *commands, *(f"/commands/{name}" for name in COMMAND_ALIASES)):
-        is_past_data = path.startswith(("/api/history", "/api/compare"))
+        is_past_data = path.startswith("/api/history")
         yield from response(f"GET {path}", *http.ask(path, headers=superuser if is_past_data else None))
-    with contextlib.closing(http.connect()) as stream:
-        stream.request("GET", "/api/events")
-        events = stream.getresponse()
-        yield from response("GET /api/events", events.status, events.headers, "")
-    cookie = {}
-    for call, body in POST_ROUTES.items():
-        status, answer, given = http.send(call, body, cookie)
-        cookie = cookie or given
-        yield from (f"POST /api/{call}: {fact}" for fact in (status, *fields(answer)))
     status, headers, snapshot = http.exchange("/commands/snapshot", "GET", superuser)
     yield from response("GET /commands/snapshot as superuser", status, headers, "")
-    for path in ("/api/compare",
-    "/api/search?path=/&text=app", "/api/export?path=/app", "/commands/restore"):
-        status, headers, body = http.exchange(path, "POST", superuser, snapshot)
-        yield from response(f"POST {path} as superuser", status, headers, body.decode())
+    status, headers, body = http.exchange("/commands/restore", "POST", superuser, snapshot)
+    yield from response("POST /commands/restore as superuser", status, headers, body.decode())
 
 
 def metrics(server, http):

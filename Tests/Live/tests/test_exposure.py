@@ -19,12 +19,17 @@ MARKER = "PloverMarker"
 SUPERUSER = {"Authorization": f"digest {harness.SUPER_USER}"}
 CREATOR = [(31, "auth", "")]
 WORDS = ("conf", "cons", "dirs", "dump", "envi", "mntr", "srvr", "stat", "wchc", "wchp")
+CONSOLE_ROUTES = (
+    "/api/state", "/api/sessions", "/api/watches", "/api/storage", "/api/findings", "/api/settings", "/api/login",
+    "/api/children", "/api/children?path=/app", "/api/node?path=/app", "/api/node?path=/missing", "/api/below?path=/app",
+    "/api/compare",
+)
 
 
 def pages(http, headers=None):
     commands = re.findall(r'href="([^"]+)"', http.ask("/commands")[2])
     # A reset would take the names out of the metrics.
-    paths = [path for path in (*contracts.GET_ROUTES, "/api/children", *commands) if "reset" not in path]
+    paths = [path for path in (*contracts.GET_ROUTES, *CONSOLE_ROUTES, *commands) if "reset" not in path]
     return {path: http.ask(path, headers=headers)[2] for path in paths}
 
 

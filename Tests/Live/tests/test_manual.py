@@ -51,5 +51,5 @@ class Interfaces(harness.ProgramCase):
     def test_the_swift_examples_compile(self):
         self.assert_passes("Scripts/check-docc")
 
-    def test_the_interfaces_of_earlier_releases_are_kept(self):
+    def test_the_interfaces_of_the_last_release_are_kept(self):
         self.assert_passes("Scripts/check-api")
