@@ -40,9 +40,9 @@ jobs:
               Scripts/build
               Scripts/campaign seeds --seed "$((100000000 + GITHUB_RUN_NUMBER * 20000))" --count 20000
           - name: host
-            # The upgrade starts from release 0.6.0.
+            # The upgrade starts from release 1.1.0.
             run: |
-              git worktree add --detach /tmp/earlier 7cc9290a
+              git worktree add --detach /tmp/earlier 29514dd7
               /tmp/earlier/Scripts/release
               Scripts/build
               Scripts/campaign host --earlier /tmp/earlier/dist/aviary_*.deb

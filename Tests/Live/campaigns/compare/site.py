@@ -144,11 +144,6 @@ class Site(unittest.TestCase):
     def running(self) -> list[Host]:
         return [host for host in self.hosts if host.process and host.process.poll() is None]
 
-    @property
-    def can_isolate(self) -> bool:
-        """Whether the servers' release has inherited ACLs and session secrets."""
-        return "--isolated" in self.execute([self.servers, "init", "--help"]).output
-
     def address(self, host: Host) -> str:
         return f"{host.ip}:{self.port}"
 

@@ -103,12 +103,12 @@ def rolling_upgrade_from_init(site: Site) -> None:
     upgrade_in_turn(site)
 
 
-# Isolated applications. A release without these keys runs the same commands without them, as the baseline.
+# Isolated applications
 
 
 @row
 def isolated_from_init(site: Site) -> None:
-    site.init(option="--isolated" if site.can_isolate else "--closed-root")
+    site.init(option="--isolated")
     check_from_one_address(site)
 
 
@@ -118,10 +118,9 @@ def session_secret_steps(site: Site) -> None:
     site.ensemble(ALL_WORDS, line=with_client_port)
     session_secrets.write_secrets(site.folder)
     servers = ",".join(map(site.address, site.hosts))
-    can_isolate = site.can_isolate
 
     for name, keys in session_secrets.ROUND_TRIP.items():
-        settings = keys.settings(site.folder) if can_isolate else []
+        settings = keys.settings(site.folder)
         for count, host in enumerate(sorted(site.hosts, key=lambda host: site.mode(host) == "leader"), 1):
             step = f"{name}, {count} of {len(site.hosts)}"
             host.terminate()
@@ -200,6 +199,16 @@ def checked_by_another_user(site: Site) -> None:
 
 
 @row
+def checked_by_another_user_while_the_server_runs(site: Site) -> None:
+    """The server has made its `version-2`, which that user may be unable to read."""
+    host = machine_with_users(site)
+    os.chown(host.data, SERVER_USER, SERVER_USER)
+    site.install(host, site.servers, as_user(SERVER_USER))
+    site.start(host)
+    site.compare("", "config check", host.configuration, prefix=[*host.enter_network, *as_user(DEPLOY_USER)])
+
+
+@row
 def checked_for_a_server_of_root(site: Site) -> None:
     check_and_deploy(site, machine_with_users(site), checker=as_user(DEPLOY_USER))
 
@@ -254,6 +263,22 @@ def old_logs_deleted(site: Site) -> None:
     for log in by_age("log")[:-2]:
         os.remove(log)
     site.check()
+
+
+@row
+def cold_backup(site: Site) -> None:
+    """A member is stopped for its backup, which therefore names its `dataDir`, and not its `zoo.cfg`."""
+    site.ensemble(ALL_WORDS, line=with_client_port)
+    host = site.first("follower")
+    client = host.client()
+    site.assertEqual(rawclient.OK, client.create("/state").error)
+    client.close_session()
+    host.terminate()
+
+    site.compare("the member", "data verify", host.data)
+    site.record("the member", "backup", host.data, "cold")
+    site.compare("its backup", "data verify", "cold")
+    site.record("its backup", "restore", "cold", "restored")
 
 
 # Changes of members
