@@ -77,6 +77,24 @@ jobs:
             .build-sanitize/reports-*
           include-hidden-files: true
           if-no-files-found: ignore
+  newest-swift:
+    name: the README's command on the newest Swift
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container: swift:latest
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      # A newcomer has no more than this, and no pinned dependencies.
+      - run: apt-get -qq update && apt-get -qq install -y curl zlib1g-dev
+      - run: |
+          swift --version
+          Scripts/build --product aviary-server
+          .build/release/aviary-server &
+          curl --fail --retry 30 --retry-delay 1 --retry-all-errors http://127.0.0.1:8080/readyz
+          kill $!
+        shell: bash
   macos:
     name: the libraries on macOS
     runs-on: macos-26

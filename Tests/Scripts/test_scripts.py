@@ -3,6 +3,7 @@
 import contextlib
 import importlib
 import io
+import os
 import pathlib
 import subprocess
 import sys
@@ -10,7 +11,8 @@ import tempfile
 import unittest
 from unittest import mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "Scripts/support"))
+SCRIPTS = pathlib.Path(__file__).resolve().parents[2] / "Scripts"
+sys.path.insert(0, str(SCRIPTS / "support"))
 dependencies = importlib.import_module("dependencies")
 lint = importlib.import_module("lint")
 summary = importlib.import_module("summary")
@@ -70,6 +72,19 @@ class Exemptions(unittest.TestCase):
             (root / "moved.py").write_text("rewritten = True\n")
             (root / "old.py").write_text("new = True\n")
             self.assertEqual([lint.EXEMPT, "old.py"], lint.new_files(root))
+
+
+class Build(unittest.TestCase):
+    def test_it_names_the_build_system_that_its_precompiled_header_fits(self):
+        with tempfile.TemporaryDirectory() as folder:
+            for name in ("swift", "swiftc"):
+                program = pathlib.Path(folder, name)
+                program.write_text('#!/bin/sh\necho "$@"\n')
+                program.chmod(0o755)
+            variables = {"PATH": f"{folder}:{os.environ['PATH']}", "CC": "true", "AVIARY_BUILD": folder}
+            arguments = subprocess.check_output([SCRIPTS / "build"], env=variables, text=True)
+        self.assertIn("-include-pch", arguments)
+        self.assertIn("--build-system native", arguments)
 
 
 class WithoutPip(unittest.TestCase):

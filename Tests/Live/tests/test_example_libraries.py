@@ -34,7 +34,7 @@ class Libraries(unittest.TestCase):
             (package / "Sources/App/main.swift").touch()
             (package / "Package.swift").write_text(MANIFEST.format(lines))
             run = subprocess.run(
-                ["swift", "build", "--print-manifest-job-graph"],
+                ["swift", "build", "--build-system", "native", "--print-manifest-job-graph"],
                 cwd=package, capture_output=True, text=True, check=False, timeout=600)
             self.assertEqual(0, run.returncode, run.stderr)
             plan = (package / ".build/debug.yaml").read_text()
