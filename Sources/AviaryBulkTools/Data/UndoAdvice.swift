@@ -90,8 +90,9 @@ struct UndoAdvice {
 
         if command.omitsLogin { lines.append("Add your --auth again, which is not shown here.") }
         if !run.isStartKnown, restoration.subtreeEndsWithDelete {
+            // The logs of a healthy backup also begin somewhere, so this is no sign of damage.
             lines.append(
-                "The logs before that point are missing or damaged, so the deletes may have begun earlier. "
+                "The logs do not reach back to the last write below \(path), so the deletes may have begun earlier. "
                     + "If the preview lacks nodes, choose an earlier point, or name an older backup."
             )
         }

@@ -168,6 +168,18 @@ class Undo(HistoryCase):
         self.ends(0, "backup", self.server.configuration, "after")
         self.assertIn("no deletion of it", self.undo(1, source="after"))
 
+    def test_a_young_continuous_backup_is_not_called_damaged(self):
+        deletes = self.plant()
+        self.send(create("/app/lock"), delete("/app/lock"))
+        backup = self.folder / "backup"
+        follower = self.spawn("backup", "--follow", backup, "--json", "--server", self.server.hosts, *SUPER)
+        follower.wait_for(event="ready")
+        feed.wait_until_synced(backup, self.send(*deletes))
+
+        message = self.undo(1, source=backup)
+        self.assertNotRegex(message, "missing|damaged")
+        self.assertIn("7 created", self.paste(message, " --dry-run"))
+
     def test_a_continuous_backup_has_the_point_also_beside_a_diverged_history(self):
         backup = self.folder / "backup"
         follower = self.spawn("backup", "--follow", backup, "--json", "--server", self.server.hosts, *SUPER)
