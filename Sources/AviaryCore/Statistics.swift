@@ -42,8 +42,12 @@ package struct Statistics: Sendable {
     package var responseSizes = ByteSizes()
     /// The longest reply outside Keeper's dialect, whose clients accept much longer ones.
     package var maximumStandardResponseBytes = 0
+    /// Such replies near the `SizeLimit`. A maximum cannot show that one has just recurred.
+    package var largeResponses = 0
     package var sessionsRefusedForMemory = 0
     package var proposalSizes = ByteSizes()
+    /// Proposals near the `SizeLimit`.
+    package var largeProposals = 0
     package var watchBytes = 0
     /// Connections refused while this server was not serving.
     package var connectionsWithoutLeader = 0

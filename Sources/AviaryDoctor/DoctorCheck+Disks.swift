@@ -80,19 +80,36 @@ extension DoctorCheck {
             known.compactMap { member in
                 let mean = recentMean("fsynctime", of: member) ?? 0
                 if mean > slowMean {
-                    return (
-                        .soon,
-                        "fsync takes \(mean.whole) ms on average on \(member.name): every write waits for that.",
-                        advice
-                    )
+                    // The mean may be that since startup, which one stall long ago raises.
+                    return ofHistory(
+                        .soon, isPresent: mayHaveSynced(member, slowerThan: slowMean),
+                        problem:
+                            "fsync takes \(mean.whole) ms on average on \(member.name): every write waits for that.",
+                        advice: advice)
                 }
                 guard let worst = member.now.maximum("fsynctime"), worst > slowMaximum else {
                     return nil
                 }
-                return (
-                    .note, "The slowest fsync on \(member.name) took \(worst.whole) ms.", advice
-                )
+                return ofHistory(
+                    .note, isPresent: hasJustStalled(member),
+                    problem: "The slowest fsync on \(member.name) took \(worst.whole) ms.",
+                    advice: advice)
             })
+    }
+
+    /// Whether an fsync between the samples was very slow, or still is.
+    private static func hasJustStalled(_ member: MemberFacts) -> Bool {
+        member.mayHaveRisen { $0.maximum("fsynctime") }
+            || member.growth("fsync_threshold_exceed_count") ?? 0 > 0
+            || mayHaveSynced(member, slowerThan: slowMaximum)
+    }
+
+    /// False only if the fsyncs between the samples were faster on average, or nothing was written.
+    private static func mayHaveSynced(_ member: MemberFacts, slowerThan milliseconds: Double)
+        -> Bool
+    {
+        guard let (count, sum) = member.events("fsynctime") else { return true }
+        return count == 0 ? member.now.zxid != member.before.zxid : sum > milliseconds * count
     }
 
     /// The minimum number of fsyncs for a mean. With fewer, a single slow fsync would skew the
@@ -143,15 +160,21 @@ extension DoctorCheck {
                     let tick = member.now.setting("tickTime")
                 else { return nil }
                 let allowed = Double(limit * tick)
-                let needed =
-                    (member.now.maximum("snapshottime") ?? 0)
-                    + (member.now.maximum("dbinittime") ?? 0)
+                let loading = member.now.maximum("dbinittime") ?? 0
+                let needed = (member.now.maximum("snapshottime") ?? 0) + loading
                 guard needed > allowed / 2 else { return nil }
-                return (
-                    .soon,
-                    "\(member.name) needs about \((needed / 1000).whole) s to load the tree; initLimit "
+
+                let isPresent =
+                    member.mayHaveRisen { $0.maximum("snapshottime") }
+                    || member.events("snapshottime").map {
+                        $0.count > 0 && $0.sum / $0.count + loading > allowed / 2
+                    } == true
+                return ofHistory(
+                    .soon, isPresent: isPresent,
+                    problem:
+                        "\(member.name) needs about \((needed / 1000).whole) s to load the tree; initLimit "
                         + "allows \((allowed / 1000).whole) s.",
-                    "Raise initLimit on all members now, before one restarts."
+                    advice: "Raise initLimit on all members now, before one restarts."
                 )
             })
     }

@@ -1,3 +1,4 @@
+import AviaryCore
 import AviaryLoad
 import AviaryText
 import AviaryWire
@@ -10,11 +11,7 @@ extension DoctorCheck {
         uneven, overload, slowRequests, descriptors, memory, fullTree,
     ]
 
-    /// The default of `jute.maxbuffer`. Java clients reject longer replies, and servers reject longer
-    /// requests.
-    private static let juteLimit = 1_048_575.0
-    /// docs/alerts.yml uses the same value.
-    private static let nearLimitShare = 0.8
+    private static let juteLimit = Double(SizeLimit.defaultBytes)
 
     /// A member's `jute.maxbuffer` if it reports a raised one, and otherwise the default.
     private static func sizeLimit(of member: MemberFacts) -> Double {
@@ -27,15 +24,17 @@ extension DoctorCheck {
     }
 
     private static let largeAnswers = ofValues("large-answers") { member, _ in
-        let size =
-            member.now.value("standard_response_max_bytes")
-            ?? member.now.value("max_client_response_size")
-        guard let size, size > nearLimitShare * juteLimit else { return nil }
+        let largestSize = { (sample: MemberSample) in
+            sample.value("standard_response_max_bytes") ?? sample.value("max_client_response_size")
+        }
+        guard let size = largestSize(member.now), SizeLimit.isNear(size, limit: juteLimit) else {
+            return nil
+        }
         let largest = "The largest answer of \(member.name) had \(size.whole) bytes."
 
         // A site that raises the limit of its servers is expected to raise that of its clients too.
         let limit = sizeLimit(of: member)
-        guard size > nearLimitShare * limit else {
+        guard SizeLimit.isNear(size, limit: limit) else {
             return (
                 .remark, "\(largest) Its jute.maxbuffer is \(limit.whole).",
                 "Java clients need the same setting: by default they refuse more than \(juteLimit.whole)."
@@ -45,24 +44,32 @@ extension DoctorCheck {
         let stopgap =
             limit > juteLimit
             ? "raise jute.maxbuffer further" : "set the same higher jute.maxbuffer"
-        return (
+        return ofHistory(
             .soon,
-            "\(largest) \(clients) refuse more than \(limit.whole), and reconnect forever\(unlessRaised(on: member)).",
-            "If it was a list of children, spread them over several nodes; if it was a multiRead or a large "
+            isPresent: member.mayHaveRisen { $0.value("large_responses_total") ?? largestSize($0) },
+            problem:
+                "\(largest) \(clients) refuse more than \(limit.whole), and reconnect forever\(unlessRaised(on: member)).",
+            advice:
+                "If it was a list of children, spread them over several nodes; if it was a multiRead or a large "
                 + "value, read less at once. Until then, \(stopgap) on clients and servers."
         )
     }
 
     private static let largeRequests = ofValues("large-requests") { member, _ in
         let limit = sizeLimit(of: member)
-        guard let size = member.now.value("max_proposal_size"), size > nearLimitShare * limit else {
+        guard let size = member.now.value("max_proposal_size"), SizeLimit.isNear(size, limit: limit)
+        else {
             return nil
         }
-        return (
+        return ofHistory(
             .soon,
-            "A write of \(size.whole) bytes went through \(member.name); at \(limit.whole) the connection is "
+            isPresent: member.mayHaveRisen {
+                $0.value("large_proposals_total") ?? $0.value("max_proposal_size")
+            },
+            problem:
+                "A write of \(size.whole) bytes went through \(member.name); at \(limit.whole) the connection is "
                 + "closed\(unlessRaised(on: member)).",
-            "Store large values elsewhere, and only a reference here."
+            advice: "Store large values elsewhere, and only a reference here."
         )
     }
 
@@ -92,10 +99,17 @@ extension DoctorCheck {
         guard let longest = member.now.maximum("jvm_pause_time_ms"), longest > tick else {
             return nil
         }
-        return (
-            .soon,
-            "\(member.name) was paused for \((longest / 1000).whole) s, which can expire sessions with shorter timeouts.",
-            "Disable swap, and do not overcommit the machine. Give Apache's server more heap, or shrink the tree."
+
+        // A new pause that is shorter than the longest shows only in the sum.
+        let isPresent =
+            member.mayHaveRisen { $0.maximum("jvm_pause_time_ms") }
+            || member.events("jvm_pause_time_ms")?.sum ?? 0 > tick
+        return ofHistory(
+            .soon, isPresent: isPresent,
+            problem:
+                "\(member.name) was paused for \((longest / 1000).whole) s, which can expire sessions with shorter timeouts.",
+            advice:
+                "Disable swap, and do not overcommit the machine. Give Apache's server more heap, or shrink the tree."
         )
     }
 
@@ -174,6 +188,7 @@ extension DoctorCheck {
             })
     }
 
+    /// Only `info`, since every rolling restart leaves the clients like this.
     private static let uneven = DoctorCheck("uneven", comparesMembers: true) { facts in
         let counts = facts.serving.compactMap { member in
             member.now.server["Connections"].flatMap { Int($0) }.map { (member.name, $0) }
@@ -182,10 +197,13 @@ extension DoctorCheck {
         guard counts.count > 1, sum >= 100, let busiest = counts.max(by: { $0.1 < $1.1 }),
             busiest.1 * 5 >= sum * 3, busiest.1 * counts.count >= sum * 2
         else { return .nothing }
+
+        let excessPercent = 100 - 100 * Double(sum) / Double(counts.count) / Double(busiest.1)
         return .all([
             (
-                .note, "\(busiest.0) has \(busiest.1) of \(sum) connections.",
-                "Name all members in the clients' connect string, and restart clients in turn."
+                .info, "\(busiest.0) has \(busiest.1) of \(sum) connections.",
+                "That is usual after a rolling restart. If the clients' connect strings name all members, an administrator "
+                    + "can move them off an Aviary server with aviary shed --percentage \(excessPercent.whole)."
             )
         ])
     }

@@ -1,3 +1,4 @@
+import AviaryCore
 import AviaryWire
 import Zab
 
@@ -22,14 +23,11 @@ extension DoctorCheck {
     /// Reported only if authentication is in use. Without it, an open root is ZooKeeper's normal
     /// state, and there is no identity to restrict the root to.
     private static let openRoot = DoctorCheck("open-root") { facts in
-        guard let acl = facts.rootACL else { return .missing(logInRemedy) }
+        guard let root = facts.rootAccess else { return .missing(logInRemedy) }
         let hasIdentities =
             facts.isAuthenticated
             || facts.serving.contains { $0.now.setting("secureClientPort") ?? 0 > 0 }
-        let isOpen = acl.contains {
-            $0.identity.scheme == "world" && !$0.permissions.isDisjoint(with: [.admin, .delete])
-        }
-        guard hasIdentities, isOpen else { return .nothing }
+        guard hasIdentities, root.isOpen else { return .nothing }
         return .all([
             (
                 .soon, "The root is open: any client can change the ACL of / or delete below it.",
@@ -40,13 +38,15 @@ extension DoctorCheck {
     }
 
     private static let openToAll = DoctorCheck("open-to-all") { facts in
-        guard let acl = facts.rootACL else {
-            return .missing(logInRemedy)
-        }
-        let isOpen = acl.contains { $0.identity.scheme == "world" && $0.permissions == .all }
+        guard let root = facts.rootAccess else { return .missing(logInRemedy) }
         // Only Apache's servers are affected: `openAdminPort` examines Aviary's.
         let names = facts.members.filter { $0.isAdminOpen && $0.now.version?.isAviary == false }
-        guard isOpen else { return .nothing }
+        guard root.isOpen, !names.isEmpty else { return .nothing }
+
+        // Apache asks for all permissions, which a member's report does not tell apart.
+        guard let acl = facts.rootACL else { return .missing(logInRemedy) }
+        guard acl.contains(where: { $0.identity.scheme == "world" && $0.permissions == .all })
+        else { return .nothing }
         return .all(
             names.map {
                 (
@@ -93,10 +93,8 @@ extension DoctorCheck {
     }
 
     private static let lockedOut = DoctorCheck("locked-out") { facts in
-        guard let acl = facts.rootACL else {
-            return .missing(logInRemedy)
-        }
-        if acl.contains(where: { $0.permissions.contains(.admin) }) { return .nothing }
+        guard let root = facts.rootAccess else { return .missing(logInRemedy) }
+        guard root.isLocked else { return .nothing }
         return .all([
             (
                 .soon, "Nobody can change the ACL of / any more.",

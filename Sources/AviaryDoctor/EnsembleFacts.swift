@@ -108,6 +108,18 @@ package struct EnsembleFacts: Sendable {
                 : "")
     }
 
+    /// From the ACL of `/` if the doctor may read it, and otherwise from a member's report.
+    var rootAccess: RootAccess? {
+        if let rootACL { return RootAccess(rootACL) }
+
+        let reports = serving.map(\.now).filter { $0.value("root_open") != nil }
+        guard let newest = reports.max(by: { $0.zxid ?? .zero < $1.zxid ?? .zero }) else {
+            return nil
+        }
+        return RootAccess(
+            isOpen: newest.value("root_open") == 1, isLocked: newest.value("root_locked") == 1)
+    }
+
     /// The number of voters, as far as it is known.
     var voterCount: Int {
         configuration?.voters.count ?? serving.count { $0.now.mode != .observer }
@@ -200,6 +212,13 @@ package struct MemberFacts: Sendable {
     func growth(_ key: String) -> Double? {
         guard let new = now.value(key), let old = before.value(key) else { return nil }
         return new - old
+    }
+
+    /// Whether a maximum or a count may have risen between the samples. A member that missed the first
+    /// sample cannot show that it has not.
+    func mayHaveRisen(_ figure: (MemberSample) -> Double?) -> Bool {
+        guard let new = figure(now) else { return false }
+        return figure(before).map { new > $0 } ?? true
     }
 }
 

@@ -152,6 +152,20 @@ extension DoctorCheck {
     }
 }
 
+extension DoctorCheck {
+    /// Judges a maximum or a mean since a server's start. The exit status is about the present, so the finding
+    /// is a problem only if the same has happened during the examination.
+    static func ofHistory(
+        _ urgency: Finding.Urgency, isPresent: Bool, problem: String, advice: String
+    ) -> (Finding.Urgency, problem: String, advice: String) {
+        if isPresent { return (urgency, problem, advice) }
+        return (
+            .info, "\(problem) That was before this examination.",
+            "\(advice) The server remembers it until a restart, or its /commands/stat_reset."
+        )
+    }
+}
+
 extension Double {
     /// The value rounded to an integer, for use in messages.
     var whole: String { "\(Int(rounded()))" }

@@ -118,6 +118,9 @@ struct Connection: Sendable {
         if bytes > context.statistics.maximumStandardResponseBytes, dialect != .keeper {
             context.statistics.maximumStandardResponseBytes = bytes
         }
+        if context.settings.isLarge(byteCount: bytes), dialect != .keeper {
+            context.statistics.largeResponses += 1
+        }
         statistics.sent += 1
         statistics.lastZxid = zxid
         statistics.lastResponseAt = context.now.monotonicMilliseconds

@@ -172,6 +172,7 @@ extension ServerCore {
         // never runs.
         if isMember { context.statistics.proposals += 1 }
         context.statistics.proposalSizes.add(byteCount)
+        if settings.isLarge(byteCount: byteCount) { context.statistics.largeProposals += 1 }
 
         let isFull = pipeline.openRun.runByteCount >= settings.maximumRunBytes
         if isFull || code == .reconfig || !peer.mayPropose(after: zxid) { endRun() }

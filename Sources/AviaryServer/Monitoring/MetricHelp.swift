@@ -23,13 +23,14 @@ enum MetricHelp {
         "tls_aged_client_certificate_days_left", "snapshot_failed", "jute_maxbuffer_bytes",
     ]
 
-    /// Metrics that appear only in `mntr`, for collectors that expect them; Prometheus has them
-    /// under other names.
+    /// Metrics that appear only in `mntr`, for the doctor or for collectors that expect them.
+    /// Prometheus has the latter under other names.
     static let onlyInWords: Set<String> = [
         "followers", "fsync_threshold_exceed_count", "disk_free_bytes", "disk_size_bytes",
         "memory_resident_bytes", "tls_crl_bytes", "tls_crl_missing_entries", "leader_id",
         "possible_data_loss_after_zxid", "memory_tree_limit_server_id",
         "keeper_extensions_missing_server_id", "backup_end_timestamp_seconds", "backup_lag_seconds",
+        "root_open", "root_locked", "large_responses_total", "large_proposals_total",
     ]
 
     /// Keyed metrics, which have no samples until a key exists.

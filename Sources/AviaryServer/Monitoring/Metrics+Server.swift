@@ -39,6 +39,7 @@ extension Metrics {
         gauge("admin_port_claimable", isAdminPortClaimable ? 1 : 0)
         gauge("admin_port_exposed", isAdminPortExposed ? 1 : 0)
         gauge("flags_unconfirmed", configuration.configuration.startsOnGuess ? 1 : 0)
+        driver.enter { core, _, _ in addForDoctor(core) }
         let loss = driver.possibleLoss
         gauge("possible_data_loss", loss == nil ? 0 : 1)
         if let loss { gauge("possible_data_loss_after_zxid", loss.rawValue) }
@@ -71,6 +72,14 @@ extension Metrics {
         distribution("jvm_pause_time_ms", driver.pauses)
         driver.enter { core, _, _ in addNamespaces(core) }
         addIdle()
+    }
+
+    private mutating func addForDoctor(_ core: borrowing ServerCore) {
+        let root = RootAccess(core.tree.acl(of: .root))
+        gauge("root_open", root.isOpen ? 1 : 0)
+        gauge("root_locked", root.isLocked ? 1 : 0)
+        counter("large_responses_total", core.statistics.largeResponses)
+        counter("large_proposals_total", core.statistics.largeProposals)
     }
 
     private mutating func addCertificates(_ configuration: ConfigurationText) {

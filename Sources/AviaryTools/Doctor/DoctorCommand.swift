@@ -28,7 +28,8 @@ package struct DoctorCommand: AsyncParsableCommand {
                   Some checks only; --list names them.
 
             Exit status: 0 examined and healthy; 1 a problem was found; 2 wrong usage, or no server \
-            answered; 3 no problem was found, but something is unknown.
+            answered; 3 no problem was found, but something is unknown. The status judges the present: \
+            a pause or a large reply before the examination is only an info.
             """)
 
     /// The exit code for an unknown state, by the convention of monitoring plugins.

@@ -1,7 +1,9 @@
 """An all-clear means that it was checked, and a warning that something needs doing. The campaign `alerts` has more."""
 
 import shlex
+import signal
 import subprocess
+import time
 
 import harness
 from harness import bulk, ensembles, operations, rawclient
@@ -21,8 +23,8 @@ class AllClear(ToolCase):
         self.addCleanup(server.stop)
         return server
 
-    def ensemble(self):
-        ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
+    def ensemble(self, *settings):
+        ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3, (), settings)
         self.addCleanup(ensemble.stop)
         return ensemble.start()
 
@@ -104,7 +106,45 @@ class AllClear(ToolCase):
         bulk.complete(client, [operations.create("/large", bytes(3_000_000)), operations.get("/large")])
         self.doctor(0, server.hosts, checks)
         bulk.complete(client, [operations.set_data("/large", bytes(3_900_000)), operations.get("/large")])
-        self.assertIn("refuse more than 4000000", self.doctor(1, server.hosts, checks))
+        self.assertIn("refuse more than 4000000", self.doctor(0, server.hosts, checks))
+        self.assertIn("refuse more than 4000000",
+                      self.examine_during(lambda: client.call(*operations.get("/large")), server, checks))
+
+    def examine_during(self, event, server, checks):
+        """Repeats the event until the doctor has ended, which must find a problem. Returns its output."""
+        command = [harness.BIN / "aviary", "doctor", server.hosts, "--only", checks, "--seconds", "1"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as run:
+            def has_ended():
+                event()
+                return run.poll() is not None
+
+            harness.wait_until(has_ended, 60)
+            output = run.stdout.read()
+        self.assertEqual(1, run.returncode, output)
+        return output
+
+    def test_a_large_value_is_a_problem_only_while_it_is_read_or_written(self):
+        leader = self.ensemble().wait_for_leader()
+        client, checks = leader.client(), "large-answers,large-requests"
+        bulk.complete(client, [operations.create("/large", bytes(950_000)), operations.get("/large")])
+        self.assertRegex(self.doctor(0, leader.hosts, checks), "(?s)info +The largest answer.*info +A write of")
+
+        # These set no new maximum.
+        requests = [operations.set_data("/large", bytes(900_000)), operations.get("/large")]
+        output = self.examine_during(lambda: bulk.complete(client, requests), leader, checks)
+        self.assertRegex(output, "(?s)soon +The largest answer.*soon +A write of")
+
+    def test_a_past_pause_is_no_problem(self):
+        # A short tick keeps the pause short.
+        ensemble = self.ensemble("tickTime=1000")
+        ensemble.wait_until_in_step()
+        member = ensemble.followers()[0]
+        member.process.send_signal(signal.SIGSTOP)
+        time.sleep(2)
+        member.process.send_signal(signal.SIGCONT)
+        ensemble.wait_until_in_step()
+        harness.wait_until(lambda: bulk.monitored(member, "cnt_jvm_pause_time_ms"))
+        self.assertRegex(self.doctor(0, ensemble.hosts, "pauses"), "info +.* was paused")
 
     def test_an_unknown_word_is_not_taken_for_a_large_request(self):
         server = self.server().start()

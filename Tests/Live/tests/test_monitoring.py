@@ -34,6 +34,7 @@ DIFFERENCES = (
      "They are Aviary's own."),
     (r'monitor (slow_requests_total|admin_port_\w+|flags_unconfirmed|standard_response_max_bytes): added',
      "They are Aviary's own, for aviary doctor."),
+    (r'monitor (root_(open|locked)|large_(responses|proposals)_total): added', "They are Aviary's own, for aviary doctor."),
     (r'monitor (keeper_extensions|backup_\w+|snapshot_failed|jute_maxbuffer_bytes): added', "They are Aviary's own."),
     (r'monitor (followers|fsync_threshold_exceed_count): added', 'Collectors ask for them; Apache had them once.'),
     (r'monitor \w+_per_namespace: (added|missing)', NOT_THIS_TREE),

@@ -62,12 +62,14 @@ class Secured(DeploymentCase):
         modes = self.column("mode")
         return next(host for host in self.hosts if modes.get(host.number) == "leader")
 
-    def findings(self, code):
+    def findings(self, code, logs_in=True):
         """Without those about speed, which a busy machine may deserve."""
-        run = self.tool("doctor", "--json", "--seconds", doctor.SECONDS_BETWEEN_LOOKS)
+        words = ("doctor", "--json", "--seconds", doctor.SECONDS_BETWEEN_LOOKS)
+        run = self.tool(*words) if logs_in else self.on_host(self.entry, harness.BIN / "aviary", *words)
         found = [json.loads(line) for line in run.stdout.splitlines()]
         kept = [one for one in found if one["check"] not in ("slow-disk", "pauses", "elections")]
-        self.assertEqual(code if kept == found else 1, run.returncode, run.stdout + run.stderr)
+        is_slow = any(one["severity"] != "info" for one in found if one not in kept)
+        self.assertEqual(1 if is_slow else code, run.returncode, run.stdout + run.stderr)
         return {one["check"]: one["problem"] for one in reversed(kept)}
 
 
@@ -92,8 +94,10 @@ class View(Secured):
 
         self.set_root("auth::cdrwa,world:anyone:cdrwa")
         self.assertEqual(["open-root"], list(self.findings(1)))
+        self.assertEqual(["open-root"], list(self.findings(1, logs_in=False)))
         self.set_root("auth::cdrwa,world:anyone:r")
         self.assertEqual({}, self.findings(0))
+        self.assertEqual({}, self.findings(0, logs_in=False))
 
         plain = subprocess.run([harness.BIN / "aviary", "doctor", f"{leader.ip}:{SECURE_PORT}", "--seconds", "0"],
                                capture_output=True, text=True, timeout=WAIT_SECONDS)

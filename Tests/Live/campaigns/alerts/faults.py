@@ -312,8 +312,11 @@ def leaked_connections(site):
 
 def large_reply(site):
     names = [f"/{number:01000}" for number in range(900)]
-    site.write(*map(operations.create, names), operations.children("/"))
-    yield
+    site.write(*map(operations.create, names))
+    client = site.client()
+    with site.repeating(lambda: client.call(*operations.children("/")), 1):
+        yield
+    client.close_session()
     site.write(*map(operations.delete, names))
     site.reset_statistics()
 
