@@ -198,7 +198,8 @@ class Rendering(unittest.TestCase):
             self.assertEqual(["- {}"] * 2, [rules.strip() for rules in policies(**values)])
         for rules in policies(allowExternalEgress=False):
             dns, members = rules.split("- ports:")[1:]
-            self.assertEqual("[{port: 53, protocol: UDP}, {port: 53, protocol: TCP}]", dns.strip())
+            self.assertEqual("[{port: 53, protocol: UDP}, {port: 53, protocol: TCP}, "
+                             "{port: 5353, protocol: UDP}, {port: 5353, protocol: TCP}]", dns.strip())
             self.assertCountEqual(["2181", "3181", "2888", "3888", "9141"], re.findall(r"port: (\d+)", members))
             self.assertRegex(members, r"(?s)to:\s+- podSelector:.*component: zookeeper")
 

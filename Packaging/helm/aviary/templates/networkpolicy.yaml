@@ -3,7 +3,8 @@
 {{- if ne (toString .Values.networkPolicy.allowExternalEgress) "false" -}}
 - {}
 {{- else -}}
-- ports: [{port: 53, protocol: UDP}, {port: 53, protocol: TCP}]
+{{- /* OpenShift applies policies after its DNS Service has mapped port 53 to 5353. */ -}}
+- ports: [{port: 53, protocol: UDP}, {port: 53, protocol: TCP}, {port: 5353, protocol: UDP}, {port: 5353, protocol: TCP}]
 - ports: [{port: 2181}, {port: 3181}, {port: 2888}, {port: 3888}, {port: 9141}]
   to:
     - podSelector:
