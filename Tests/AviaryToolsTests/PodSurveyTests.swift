@@ -274,6 +274,35 @@ struct PodSurveyTests {
         #expect(((try? list.checkTakeover(of: statuses, statedCount: stated)) != nil) == isAllowed)
     }
 
+    @Test(
+        arguments: [("xxx-", nil, true), ("sssx", nil, false), ("xxx-", 5, false)]
+            as [(String, Int?, Bool)])
+    func `a takeover is tried again only if absent pods keep it from being counted`(
+        pods: String, stated: Int?, isRetried: Bool
+    ) throws {
+        let (survey, list) = (try Self.survey(pods), try Self.list(3))
+        let error = #expect(throws: (any Error).self) {
+            try list.checkTakeover(of: survey.ids.map { survey[$0] }, statedCount: stated)
+        }
+        #expect((error is EnsembleRefusal) == isRetried)
+    }
+
+    @Test(arguments: [
+        ("sss", false), ("s", false), ("sst", false), ("xll", true), ("ss?", true), ("---", true),
+    ])
+    func `every pod that does not serve is an absence`(pods: String, isAbsent: Bool) throws {
+        #expect(try (Self.survey(pods).absence != nil) == isAbsent)
+    }
+
+    @Test(arguments: [("3.9.5-aviary-1.1.0", true), ("3.9.5-1a2b3c4d", false)])
+    func `only an Aviary server is expected to have a report`(version: String, isAbsent: Bool)
+        throws
+    {
+        let status = PodStatus(srvr: "Zookeeper version: \(version), built on\nMode: leader\n")
+        let survey = PodSurvey(pods: try Self.list(1), statuses: [Self.id(0): status])
+        #expect((survey.absence != nil) == isAbsent)
+    }
+
     @Test func `enabling or disabling quorum TLS takes three steps, with none skipped`() throws {
         let rounds = try [
             "", "portUnification=true", "portUnification=true\nsslQuorum=true", "sslQuorum=true",

@@ -1,5 +1,6 @@
 import ArgumentParser
 import AviaryBulkTools
+import AviaryClient
 import AviaryCommandLine
 import AviaryStorage
 import AviarySystem
@@ -25,8 +26,16 @@ struct ChartBackupCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        // A network policy may admit this pod late. The Job's retries cannot help, since each is a
+        // new pod.
+        let servers = try AuthenticatedServers.parse([]).options()
+        try await JobAttempts.run(for: JobAttempts.restartLimit) { _ in
+            try await servers.withSession { _ in }
+        }
+
         let name = "backup-\(Timestamp(milliseconds: Clock.wallMilliseconds).forFileNames)"
         try await BulkCommands.backUp(["\(directory)/\(name)"])
+
         let others = (Files.names(in: directory) ?? []).filter { $0 != name }
         let complete = others.filter { $0.wholeMatch(of: /backup-\d{8}T\d{6}Z/) != nil }
         let interrupted = others.filter {

@@ -26,24 +26,22 @@ struct ChartPrepareCommand: AsyncParsableCommand {
 
     @OptionGroup var job: ChartJobOptions
 
-    /// How long to wait for a restarting pod before refusing the upgrade.
-    private static let restartLimit = Duration.seconds(30)
-
     private var isForced: Bool { Environment["AVIARY_FORCE"] == "true" }
 
     func run() async throws {
         do {
             let pods = try PodList(lines: job.lines)
             try checkSettings(pods)
+
             let isTakeover = !Files.exists(PodList.file(in: ensemble))
-            if isTakeover { try await checkTakeover(pods) }
             let before = isTakeover ? pods : try PodList(configMap: ensemble)
             guard zip(before.members, pods.members).allSatisfy({ $0 == $1 }) else {
                 throw ContainerError(
                     "the ids and names of members cannot change; keep minServerId, clusterDomain and the name of the headless Service"
                 )
             }
-            if !isForced { try await checkRollout(from: before, to: pods) }
+
+            try await checkPods(before, becoming: pods, isTakeover: isTakeover)
             if pods.members.count < before.members.count {
                 try await shrink(from: before, to: pods)
             }
@@ -69,30 +67,49 @@ struct ChartPrepareCommand: AsyncParsableCommand {
         }
     }
 
-    private func checkTakeover(_ pods: PodList) async throws {
-        let stated = Environment["AVIARY_PREVIOUS_PODS"].flatMap { Int($0) }
-        try await job.retrying(within: Self.restartLimit) { _ in
-            let statuses = await (pods.ids + [pods.nextID]).map(pods.host).concurrentMap {
-                await PodStatus(host: $0)
+    /// Returns once the running pods allow the upgrade.
+    private func checkPods(_ before: PodList, becoming pods: PodList, isTakeover: Bool) async throws
+    {
+        let guardsRollout = try !isForced && changesTemplate()
+        guard isTakeover || guardsRollout else { return }
+
+        let links = try MemberLinks(ContainerVariables())
+        let limit = min(JobAttempts.restartLimit, job.timeout.duration)
+        try await JobAttempts.run(for: limit) { attempts in
+            async let next = isTakeover ? PodStatus(host: pods.host(of: pods.nextID)) : nil
+            let survey = await PodSurvey(before)
+            let unlisted = await next
+
+            if let unlisted {
+                try pods.checkTakeover(
+                    of: pods.ids.map { survey[$0] } + [unlisted],
+                    statedCount: Environment["AVIARY_PREVIOUS_PODS"].flatMap { Int($0) })
             }
-            try pods.checkTakeover(of: statuses, statedCount: stated)
+            if guardsRollout { try checkRollout(to: pods, with: links, survey) }
+
+            // The checks let an upgrade repair pods that are down, and can compare the settings
+            // only of pods that serve and report them. A further pod would refute a takeover's size.
+            let refusing = "\(pods.pod(pods.nextID)) refuses connections"
+            try attempts.rely(on: survey.absence ?? (unlisted?.reach == .refuses ? refusing : nil))
         }
     }
 
-    private func checkRollout(from before: PodList, to pods: PodList) async throws {
-        guard let template = Environment["AVIARY_TEMPLATE"], template != "OnDelete",
-            try template != FileText.read("\(ensemble)/template")
-        else { return }
-        let links = try MemberLinks(ContainerVariables())
-        try await job.retrying(within: Self.restartLimit) { _ in
-            let survey = await PodSurvey(before)
-            if Environment["AVIARY_PERSISTENT"] == "false" { try survey.checkCopies(of: pods.ids) }
-            guard pods.members.count > 1 else { return }
-            for running in survey.serving.compactMap({ survey[$0].agent?.links }) {
-                if let steps = links.steps(from: running) { throw ContainerError(steps) }
-            }
-            try survey.checkRollout(of: pods.ids)
+    private func changesTemplate() throws -> Bool {
+        guard let template = Environment["AVIARY_TEMPLATE"], template != "OnDelete" else {
+            return false
         }
+        return try template != FileText.read("\(ensemble)/template")
+    }
+
+    private func checkRollout(to pods: PodList, with links: MemberLinks, _ survey: PodSurvey) throws
+    {
+        if Environment["AVIARY_PERSISTENT"] == "false" { try survey.checkCopies(of: pods.ids) }
+        guard pods.members.count > 1 else { return }
+
+        for running in survey.serving.compactMap({ survey[$0].agent?.links }) {
+            if let steps = links.steps(from: running) { throw ContainerError(steps) }
+        }
+        try survey.checkRollout(of: pods.ids)
     }
 
     private func shrink(from before: PodList, to pods: PodList) async throws {

@@ -16,7 +16,8 @@ struct ChartTestCommand: AsyncParsableCommand {
     func run() async throws {
         do {
             let pods = try PodList(lines: job.lines)
-            try await job.retrying { _ in try await writeAndRead(pods) }
+            try await JobAttempts.run(for: job.timeout.duration) { _ in try await writeAndRead(pods)
+            }
         } catch {
             throw ContainerError.exit(for: error)
         }

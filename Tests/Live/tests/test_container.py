@@ -5,16 +5,20 @@ Tests/Packaging/run builds the image's layout, and starts it as root.
 
 import contextlib
 import json
+import os
 import pathlib
 import re
 import shutil
+import subprocess
 import tempfile
 import unittest
 
 import harness
 from harness import admin, certificates, marks, operations, rawclient
 from harness.containers import Container, Images
+from harness.initialized import InitCase
 from harness.private_network import private_network
+from harness.tools import LONGEST_RUN_SECONDS, binary
 
 USER = 54321
 SASL_REQUIRED = -124
@@ -236,3 +240,16 @@ class Image(unittest.TestCase):
                 self.assertIn(reason, container.log.read_text())
                 self.assertNotIn("hush", container.log.read_text())
                 self.assertEqual([], list(self.volume("/data").iterdir()))
+
+
+@marks.only_aviary
+class BackupJob(InitCase):
+    def test_it_outlasts_refused_connections(self):
+        site = self.init()
+        with subprocess.Popen([binary(), "container", "backup", self.folder], stdout=subprocess.DEVNULL,
+                              stderr=subprocess.PIPE, text=True,
+                              env=os.environ | {"AVIARY_CLIENT_DIR": str(site / "clients/admin")}) as job:
+            self.assertIn("trying again", job.stderr.readline())
+            self.serve(site / "localhost/zoo.cfg")
+            self.assertEqual(0, job.wait(LONGEST_RUN_SECONDS), job.stderr.read())
+        self.assertEqual(1, len(list(self.folder.glob("backup-*Z"))))

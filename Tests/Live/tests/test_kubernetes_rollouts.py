@@ -258,5 +258,6 @@ class Takeover(variants.Plain):
         self.succeed("helm", "install", "zk", APACHE_CHART, "--set=replicaCount=5")
         wait(lambda: len(self.kubelet.running()) == 5, "that the pods exist")
         self.assertIn("set replicaCount to its number of pods, 5", self.refusal(replicaCount=3))
-        self.assertIn("takeover.replicaCount", self.run_hook("prepare", "failed", replicaCount=5))
+        self.assertIn("takeover.replicaCount",
+                      self.run_hook("prepare", "failed", replicaCount=5, hooks={"timeoutSeconds": 1}))
         self.run_hook("prepare", "complete", takeover={"replicaCount": 5})

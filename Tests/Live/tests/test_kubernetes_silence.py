@@ -1,6 +1,7 @@
 """The chart's pods and hooks take no step because they cannot see another pod."""
 
 import subprocess
+from concurrent import futures
 
 from harness import chart_variants as variants
 from harness import marks, name_servers
@@ -32,6 +33,20 @@ class Faults:
     def afflict(self, prefix, fault):
         """Applies a fault to each pod with this prefix that starts from now on."""
         self.kubelet.on_connection = lambda pod: pod.name.startswith(f"{self.name}-{prefix}") and fault(pod)
+
+    def refusal_after(self, fault, remedy, **values):
+        """The log of a hook that starts with a fault, which is remedied after its first look at the pods."""
+        def has_looked(hook):
+            return hook.container and "trying again" in hook.log.read_text()
+
+        hooks = []
+        self.afflict("prepare", lambda pod: (fault(pod), hooks.append(pod)))
+        with futures.ThreadPoolExecutor() as pool:
+            refusal = pool.submit(self.refusal, hooks=AT_ONCE, **values)
+            wait(lambda: refusal.done() or any(map(has_looked, hooks)), "that the hook has looked")
+            if not refusal.done():
+                remedy(hooks[0])
+            return refusal.result()
 
     def assert_rollout_stops_at_the_new_pod(self, cause):
         healthy = [self.pod(0), self.pod(1)]
@@ -98,6 +113,27 @@ class ThreePods(Faults, variants.Plain):
         self.assertRegex(self.refusal(maxClientCnxns=70, hooks=AT_ONCE),
                          rf"may need.*{self.name}-0 \({NO_ANSWER}.*{ADVICE}")
         self.run_hook("prepare", "complete", maxClientCnxns=70, rollout={"force": True})
+
+    def test_a_hook_that_is_rejected_at_first_does_not_take_the_ensemble_to_be_down(self):
+        def reject(verb, hook):
+            # Nothing listens in the hook's own network.
+            ip(*(f"route {verb} local {self.pod(ordinal).address} dev lo" for ordinal in (1, 2)),
+               prefix=["nsenter", "--net", f"--target={hook.keeper.pid}"])
+
+        self.install()
+        self.crash(0)
+        log = self.refusal_after(lambda hook: reject("add", hook), lambda hook: reject("delete", hook),
+                                 maxClientCnxns=70)
+        self.assertRegex(log, r"(?s)refuses connections.*giving up: .*which the quorum needs")
+
+    def test_a_hook_waits_for_the_reports_that_have_the_settings_between_members(self):
+        def reports(hook):
+            return f"from {hook.address} ipproto tcp dport 9141"
+
+        self.install()
+        log = self.refusal_after(lambda hook: self.drop(reports(hook)), lambda hook: ip(f"rule delete {reports(hook)}"),
+                                 tls={"quorum": {"enabled": True, "existingSecret": "member"}})
+        self.assertRegex(log, r"(?s)no report from port 9141.*TLS between members takes three upgrades")
 
     def test_terminating_pods_keep_the_quorum_beside_a_dead_node(self):
         self.install()
