@@ -14,6 +14,13 @@ package enum Program {
     package static func run<Root: ParsableCommand>(
         _ root: Root.Type, improvingUsageErrors improve: (String) -> String = { $0 }
     ) async {
+        // Swift's runtime needs /proc to find the arguments. Without any, every command would print
+        // the overview, or start a default server, and seem to have succeeded.
+        if CommandLine.arguments.isEmpty {
+            writeToStandardError("aviary: cannot read the command line; /proc must be mounted\n")
+            root.exit(withError: ExitCode(2))
+        }
+
         unsafe aviary_report_crashes(AviaryVersion.withCommit)
         SharedThreads.limit()
 

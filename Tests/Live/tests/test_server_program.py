@@ -1,5 +1,6 @@
 """`aviary-server`, which the README builds first, behaves as `aviary server` does."""
 
+import os
 import pathlib
 import resource
 import shlex
@@ -79,6 +80,20 @@ class Arguments(unittest.TestCase):
                 self.assertEqual((status, status), (own.returncode, other.returncode))
                 self.assertEqual(other.stdout, own.stdout)
                 self.assertEqual(other.stderr.splitlines()[:1], own.stderr.splitlines()[:1])
+
+    @unittest.skipIf(os.geteuid(), "only root can hide /proc")
+    def test_without_proc_no_program_seems_to_succeed(self):
+        hidden = ("unshare", "--mount", "sh", "-c", 'mount -t tmpfs none /proc && exec "$@"', "sh")
+        for command in ((harness.BIN / "aviary", "data", "verify", "nothing"), (PROGRAM, "--version")):
+            with self.subTest(command), tempfile.TemporaryDirectory() as folder:
+                done = run(*hidden, *command, cwd=folder)
+                self.assertEqual((2, ""), (done.returncode, done.stdout))
+                self.assertIn("/proc must be mounted", done.stderr)
+
+    def test_aviary_without_arguments_prints_its_overview(self):
+        done = run(harness.BIN / "aviary")
+        self.assertEqual(0, done.returncode)
+        self.assertIn("OVERVIEW", done.stdout)
 
     def test_the_help_lists_the_same_arguments(self):
         own, other = (done.stdout.partition("ARGUMENTS:")[2] for done in self.both("--help"))
