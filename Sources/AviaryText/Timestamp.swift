@@ -35,7 +35,9 @@ package struct Timestamp: Hashable, Sendable {
     private var parts:
         (date: (year: Int64, month: Int64, day: Int64), time: String, milliseconds: Int64)
     {
-        let rest = milliseconds - day * Self.dayMilliseconds
+        // A damaged file can hold any number, and the start of the lowest one's day would overflow.
+        let rest =
+            (milliseconds % Self.dayMilliseconds + Self.dayMilliseconds) % Self.dayMilliseconds
         let time = [rest / 3_600_000, rest / 60_000 % 60, rest / 1000 % 60].map { $0.digits(2) }
         return (Self.civil(fromDay: day), time.joined(separator: ":"), rest % 1000)
     }
@@ -70,17 +72,18 @@ package struct Timestamp: Hashable, Sendable {
     /// `Sat, 21 Nov 2026 05:46:12 +0100` and `Sat Nov 21 04:46:12 UTC 2026`, also with AM or PM;
     /// systemd's `Sat 2026-11-21 04:46:12 UTC`; and `20261121T044612Z` or `20261121044612`.
     ///
-    /// - Returns: the time as if it were UTC, and its zone.
+    /// - Returns: the time as if it were UTC, and its zone; nil also for a time before 1970.
     package static func parse(_ text: String) -> (Timestamp, Zone)? {
         let expanded = withSeparators(text)
         if expanded == nil, var number = Int64(text.first == "@" ? text.dropFirst() : text[...]) {
-            if number.magnitude < leastMilliseconds { number *= 1000 }
+            guard number >= 0 else { return nil }
+            if number < leastMilliseconds { number *= 1000 }
             while number >= leastMilliseconds * 1000 { number /= 1000 }
             return (Timestamp(milliseconds: number), .ahead(0))
         }
         var reader = DigitReader(expanded ?? rearranged(text) ?? text)
         guard let year = reader.number(4), reader.take("-"), let month = reader.number(2),
-            reader.take("-"), let day = reader.number(2), (1...12).contains(month),
+            reader.take("-"), let day = reader.number(2), year >= 1970, (1...12).contains(month),
             (1...31).contains(day)
         else { return nil }
         var milliseconds = self.day(year: year, month: month, ofMonth: day) * dayMilliseconds

@@ -157,8 +157,16 @@ struct InspectionTests {
         #expect(Timestamp(Timestamp(milliseconds: milliseconds).text)?.milliseconds == milliseconds)
     }
 
-    @Test func `the most negative number is read without overflow`() {
-        #expect(Timestamp("\(Int64.min)")?.milliseconds == .min)
+    @Test(arguments: ["\(Int64.min)", "@\(Int64.min)", "-1", "1969-12-31T23:59:59Z", "0000-01-01"])
+    func `a time before 1970 is rejected`(text: String) {
+        #expect(Timestamp(text) == nil)
+    }
+
+    @Test(arguments: [
+        (Int64.min, "T16:47:04.192Z"), (-1, "T23:59:59.999Z"), (.max, "T07:12:55.807Z"),
+    ])
+    func `any stored time can be printed`(milliseconds: Int64, ending: String) {
+        #expect(Timestamp(milliseconds: milliseconds).text.hasSuffix(ending))
     }
 
     @Test(

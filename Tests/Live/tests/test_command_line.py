@@ -118,6 +118,12 @@ class Mistakes(ToolCase):
             self.assertIn(f"Did you mean '{meant}'?", run.stderr)
         self.assertNotIn("Did you mean", self.run_tool("frobnicate").stderr)
 
+    def test_a_time_before_1970_is_refused(self):
+        for time in (-2**63, "1969-12-31"):
+            run = self.run_tool("restore", "backup", "data", f"--to-time={time}")
+            self.assertEqual(2, run.returncode)
+            self.assertIn("is invalid for '--to-time", run.stderr)
+
     def test_an_invalid_duration_is_refused(self):
         for duration in ("5x", "ms", "-1s", "nan", "infs", "99999d"):
             self.ends(2, "lock", f"--timeout={duration}", "/lock", "--", "true")
