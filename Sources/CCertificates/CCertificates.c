@@ -4,6 +4,7 @@
 #include <CNIOBoringSSL_err.h>
 #include <CNIOBoringSSL_mem.h>
 #include <CNIOBoringSSL_pem.h>
+#include <CNIOBoringSSL_pkcs8.h>
 #include <CNIOBoringSSL_x509.h>
 
 // Functions that can fail clear the thread's error queue, which NIOSSL would take for its own.
@@ -242,7 +243,16 @@ bool aviary_crl_contains(aviary_crl *crl, aviary_certificate *certificate) {
 
 // MARK: Keys
 
-size_t aviary_decode_key(const char *pem, const char *password, uint8_t *out, size_t capacity) {
+static bool is_unknown_encryption(uint32_t error) {
+    int library = ERR_GET_LIB(error), reason = ERR_GET_REASON(error);
+    if (library == ERR_LIB_PEM) return reason == PEM_R_UNSUPPORTED_ENCRYPTION;
+    return library == ERR_LIB_PKCS8
+        && (reason == PKCS8_R_UNKNOWN_ALGORITHM || reason == PKCS8_R_UNSUPPORTED_CIPHER
+            || reason == PKCS8_R_UNSUPPORTED_KEY_DERIVATION_FUNCTION || reason == PKCS8_R_UNSUPPORTED_KEYLENGTH
+            || reason == PKCS8_R_UNSUPPORTED_PRF);
+}
+
+size_t aviary_decode_key(const char *pem, const char *password, uint8_t *out, size_t capacity, bool *is_unsupported) {
     BIO *input = BIO_new_mem_buf(pem, -1);
     EVP_PKEY *key = input ? PEM_read_bio_PrivateKey(input, NULL, NULL, (void *)password) : NULL;
     CBB output;
@@ -250,6 +260,8 @@ size_t aviary_decode_key(const char *pem, const char *password, uint8_t *out, si
     if (key && CBB_init_fixed(&output, out, capacity) && EVP_marshal_private_key(&output, key)) count = CBB_len(&output);
     EVP_PKEY_free(key);
     BIO_free(input);
-    ERR_clear_error();
+
+    *is_unsupported = false;
+    for (uint32_t error; (error = ERR_get_error());) *is_unsupported |= is_unknown_encryption(error);
     return count;
 }

@@ -119,12 +119,34 @@ struct KeyStoreTests {
         #expect(name == "CN=localhost,O=Aviary Test")
     }
 
-    @Test func `a password file's trailing newline is ignored`() throws {
-        let name = try Fixture.withFile(Array("\(Fixture.password)\n".utf8)) { path in
+    @Test(arguments: ["", "\n", "\n\n", "\r\n\r\n\r\n", "\n \t\n  "])
+    func `a password file may end in blank lines`(ending: String) throws {
+        let name = try Fixture.withFile(Array((Fixture.password + ending).utf8)) { path in
             let file = StoreFile(Fixture.path("server.jks"), password: "no", passwordPath: path)
             return try KeyStore(file).entry(for: .server).certificate.name
         }
         #expect(name == "CN=localhost,O=Aviary Test")
+    }
+
+    @Test(arguments: [(" a b \n\n", " a b "), (" \n", " "), ("a\n\nb\n", "a\n\nb"), ("\n\n", "")])
+    func `a password file keeps the password's own whitespace`(text: String, password: String)
+        throws
+    {
+        let secret = try Fixture.withFile(Array(text.utf8)) { path in
+            try StoreFile("store", passwordPath: path).secret()
+        }
+        #expect(secret == password)
+    }
+
+    @Test(arguments: [
+        "sha512.pem", "scrypt.pem", "camellia.pem", "camellia-traditional.pem", "two-key-des.p12",
+    ])
+    func `a key with unsupported encryption is not blamed on the password`(name: String) {
+        let error = #expect(throws: TLSFileError.self) {
+            try KeyStore(Fixture.store("unsupported/\(name)"))
+        }
+        #expect(error?.problem.contains("unsupported cipher or key derivation") == true)
+        #expect(error?.problem.contains("password") == false)
     }
 
     @Test func `a truncated key store or trust store is refused`() throws {

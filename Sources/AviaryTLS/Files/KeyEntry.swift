@@ -28,13 +28,21 @@ struct KeyEntry: Sendable {
 }
 
 extension NIOSSLPrivateKey {
-    /// Parses a PEM key. Returns nil if the password is wrong or the key is corrupt. NIOSSL's
-    /// reader is not used, because it traps on a non-ASCII password.
-    static func read(pem: String, password: String) -> NIOSSLPrivateKey? {
+    enum ReadFailure: Error {
+        /// The password is wrong, or the key is corrupt.
+        case unreadable
+        case unknownCipher
+    }
+
+    /// Parses a PEM key. NIOSSL's reader is not used, because it traps on a non-ASCII password.
+    static func read(pem: String, password: String) throws(ReadFailure) -> NIOSSLPrivateKey {
         var der = [UInt8](repeating: 0, count: pem.utf8.count + 1024)
-        let count = unsafe aviary_decode_key(pem, password, &der, der.count)
-        return count == 0
-            ? nil : try? NIOSSLPrivateKey(bytes: Array(der.prefix(count)), format: .der)
+        var isUnsupported = false
+        let count = unsafe aviary_decode_key(pem, password, &der, der.count, &isUnsupported)
+        guard count > 0,
+            let key = try? NIOSSLPrivateKey(bytes: Array(der.prefix(count)), format: .der)
+        else { throw isUnsupported ? .unknownCipher : .unreadable }
+        return key
     }
 
     /// Whether the certificate matches this key. Tested by building an `NIOSSLContext`, which fails

@@ -57,17 +57,7 @@ struct KeyStore: Sendable {
         }
         var entries: [KeyEntry] = []
         for block in keys {
-            if block.isEncrypted && secret == nil {
-                throw TLSFileError(path, "has a private key that is encrypted: set its password")
-            }
-            guard let key = NIOSSLPrivateKey.read(pem: block.text, password: secret ?? "") else {
-                throw TLSFileError(
-                    path,
-                    block.isEncrypted
-                        ? "has a private key with another password, or a damaged one, or it uses scrypt"
-                        : "has a private key that cannot be read; is it whole, and RSA, Ed25519, P-256, P-384 or P-521?"
-                )
-            }
+            let key = try block.privateKey(secret, path)
             entries.append(
                 try entry(key, certificates, path, apacheNote: block.apacheNote(secret, path)))
         }
@@ -134,6 +124,30 @@ struct KeyStore: Sendable {
 }
 
 extension PEMBlock {
+    fileprivate func privateKey(
+        _ secret: String?, _ path: String
+    ) throws(TLSFileError) -> NIOSSLPrivateKey {
+        if isEncrypted && secret == nil {
+            throw TLSFileError(path, "has a private key that is encrypted: set its password")
+        }
+
+        do throws(NIOSSLPrivateKey.ReadFailure) {
+            return try NIOSSLPrivateKey.read(pem: text, password: secret ?? "")
+        } catch {
+            let problem =
+                switch error {
+                case .unknownCipher:
+                    "has a private key with an unsupported cipher or key derivation; convert it with "
+                        + "openssl pkcs8 -topk8 -v2 aes-256-cbc -v2prf hmacWithSHA256"
+                case .unreadable where isEncrypted:
+                    "has a private key with another password, or a damaged one"
+                case .unreadable:
+                    "has a private key that cannot be read; is it whole, and RSA, Ed25519, P-256, P-384 or P-521?"
+                }
+            throw TLSFileError(path, problem)
+        }
+    }
+
     /// Source: PemReader, ZooKeeper 3.9.5, on Java 17.
     fileprivate func apacheNote(_ secret: String?, _ path: String) -> String? {
         if !isPKCS8 {

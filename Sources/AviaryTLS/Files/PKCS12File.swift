@@ -70,7 +70,7 @@ struct PKCS12File {
     }
 
     /// Decrypts the keys. Each is first wrapped in PEM, because BoringSSL's PEM reader supports all
-    /// the ciphers.
+    /// the common ciphers.
     func keys() throws(Failure) -> [NIOSSLPrivateKey] {
         var keys: [NIOSSLPrivateKey] = []
         for bag in keyBags {
@@ -79,11 +79,11 @@ struct PKCS12File {
             let document = PEMDocument(
                 type: isPlain ? "PRIVATE KEY" : "ENCRYPTED PRIVATE KEY",
                 derBytes: Array(value.encodedBytes))
-            guard let key = NIOSSLPrivateKey.read(pem: document.pemString, password: password)
-            else {
-                throw .mismatch
+            do throws(NIOSSLPrivateKey.ReadFailure) {
+                keys.append(try NIOSSLPrivateKey.read(pem: document.pemString, password: password))
+            } catch {
+                throw error == .unknownCipher ? .unknownCipher : .mismatch
             }
-            keys.append(key)
         }
         return keys
     }

@@ -15,6 +15,7 @@ package struct StoreFile: Sendable, Hashable {
     /// A file that contains the password; it takes precedence over `password`.
     ///
     /// Source: SecretUtils.readSecret, ZooKeeper 3.9.5, which strips one trailing newline.
+    /// Deviation: blank lines at the end are ignored too, since editors and templates add them.
     package var passwordPath: String?
     /// A separate PEM file with the private key. If nil, the key is in this file, or in `NAME.key`
     /// beside `NAME.crt`.
@@ -64,7 +65,13 @@ package struct StoreFile: Sendable, Hashable {
             throw TLSFileError(passwordPath, "is not UTF-8 text; save the password as UTF-8")
         }
         if text.unicodeScalars.first == "\u{FEFF}" { text.unicodeScalars.removeFirst() }
-        if text.last?.isNewline == true { text.removeLast() }
+
+        // Spaces on the password's own line are part of it.
+        while let lineEnd = text.lastIndex(where: \.isNewline),
+            text[lineEnd...].allSatisfy(\.isWhitespace)
+        {
+            text.removeSubrange(lineEnd...)
+        }
         return text
     }
 

@@ -61,7 +61,9 @@ extension PKCS12File.Failure {
         switch self {
         case .mismatch: wrongPassword
         case .damaged: "is damaged, or its key and certificate do not belong together"
-        case .unknownCipher: "is encrypted with an unsupported cipher; export it again with AES"
+        case .unknownCipher:
+            "is encrypted with an unsupported cipher or key derivation; export it again with AES, "
+                + "and PBKDF2 with SHA-256"
         }
     }
 }

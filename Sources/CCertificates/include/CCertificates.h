@@ -58,7 +58,8 @@ bool aviary_crl_is_signed_by(aviary_crl *crl, aviary_certificate *issuer);
 bool aviary_crl_contains(aviary_crl *crl, aviary_certificate *certificate);
 
 /// Writes a private key of any PEM form as plain PKCS #8, and returns its length; 0 if it cannot be read.
-size_t aviary_decode_key(const char *pem, const char *password, uint8_t *out, size_t capacity);
+/// `is_unsupported` is set if the reason is its cipher or key derivation, whatever the password.
+size_t aviary_decode_key(const char *pem, const char *password, uint8_t *out, size_t capacity, bool *is_unsupported);
 
 typedef enum { AVIARY_SHA1, AVIARY_SHA256, AVIARY_SHA384, AVIARY_SHA512 } aviary_hash;
 
