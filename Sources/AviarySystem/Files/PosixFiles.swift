@@ -12,7 +12,12 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
     /// The files that are open for writing.
     private var written: [String: WrittenFile] = [:]
 
-    /// Creates the directory and its parents if they are missing.
+    /// The mode of a new directory for a server's data, which has every node regardless of its ACL. The
+    /// group keeps its access, for a sidecar.
+    package static let dataDirectoryMode: UInt32 = 0o750
+
+    /// Creates the directory and its parents if they are missing. A `version-2`, also under its temporary
+    /// name, and the directory around it get `dataDirectoryMode`.
     package init(directory: String) throws(StorageError) {
         self.directory = try Self.usableDirectory(directory)
     }
@@ -232,10 +237,13 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
 
     private static func makeDirectory(_ directory: String) throws(StorageError) {
         var made = directory.hasPrefix("/") ? "/" : ""
-        for part in directory.split(separator: "/") {
+        let parts = directory.split(separator: "/")
+        let holdsData = parts.last?.hasPrefix(Recovery.versionDirectory) == true
+        for (index, part) in parts.enumerated() {
+            let mode = holdsData && index >= parts.count - 2 ? dataDirectoryMode : 0o777
             let parent = made.isEmpty ? "." : made
             made += made.isEmpty || made.hasSuffix("/") ? "\(part)" : "/\(part)"
-            if unsafe mkdir(made, 0o777) == 0 {
+            if unsafe mkdir(made, mode) == 0 {
                 _ = try syncDirectory(parent)
             } else if errno != EEXIST {
                 throw StorageError(

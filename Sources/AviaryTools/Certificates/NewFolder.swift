@@ -28,7 +28,9 @@ struct NewFolder {
         }
         do throws(StorageError) {
             try make(place.temporaryPath)
-            for folder in folders { try make("\(place.temporaryPath)/\(folder)") }
+            for folder in folders {
+                try make("\(place.temporaryPath)/\(folder)", isDataDir: isDataDir(folder))
+            }
             for file in files {
                 try FileText.write(
                     file.text, to: "\(place.temporaryPath)/\(file.path)", isSecret: file.isSecret)
@@ -53,8 +55,13 @@ struct NewFolder {
         return found
     }
 
-    private func make(_ path: String) throws(StorageError) {
-        try attempt("make \(path)") { try Files.makeDirectory(path, mode: 0o755) }
+    private func isDataDir(_ folder: String) -> Bool {
+        files.contains { $0.path == "\(folder)/myid" }
+    }
+
+    private func make(_ path: String, isDataDir: Bool = false) throws(StorageError) {
+        let mode = isDataDir ? PosixFiles.dataDirectoryMode : 0o755
+        try attempt("make \(path)") { try Files.makeDirectory(path, mode: mode) }
     }
 
     private func remove(_ root: String) {

@@ -138,14 +138,26 @@ class Exposure(unittest.TestCase):
         for path in (real, f"{server.configuration}.bak"):
             self.assertEqual(0o640, os.stat(path).st_mode & 0o777)
 
-    def test_data_follows_the_umask_and_a_backup_is_private(self):
+    def test_new_data_directories_are_closed_to_other_users_and_a_backup_is_private(self):
         self.addCleanup(os.umask, os.umask(0o002))
-        server = self.server().start()
-        server.client().create("/app")
-        backup = server.directory / "backup"
-        self.assertEqual(0, aviary("backup", server.data, backup).returncode)
-        self.assertEqual({0o775, 0o664}, {path.stat().st_mode & 0o777 for path in server.data.rglob("*")})
+        server = self.server()
+        backup, logs, restored, site = (server.directory / name for name in ("backup", "logs", "restored", "site"))
+        server.write_configuration([f"dataLogDir={logs}"])
+        server.start().client().create("/app")
+        for words in (("backup", server.configuration, backup), ("restore", backup, restored), ("init", site)):
+            self.assertEqual(0, aviary(*words).returncode)
+        new = (logs, restored, site / "localhost/data", *(path / "version-2" for path in (server.data, logs, restored)))
+        self.assertEqual({0o750}, {path.stat().st_mode & 0o777 for path in new})
         self.assertEqual({0o700, 0o600}, {path.stat().st_mode & 0o777 for path in (backup, *backup.rglob("*"))})
+
+    def test_an_existing_data_directory_keeps_its_mode(self):
+        server = self.server()
+        files = server.data / "version-2"
+        files.mkdir()
+        for path in (server.data, files):
+            path.chmod(0o755)
+        server.start().client().create("/app")
+        self.assertEqual({0o755}, {path.stat().st_mode & 0o777 for path in (server.data, files)})
 
     def test_the_narrower_client_address_wins(self):
         port = harness.free_port()
