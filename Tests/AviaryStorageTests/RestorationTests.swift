@@ -203,6 +203,30 @@ struct RestorationTests {
         #expect(refusal(directory, to: .zxid(Zxid(0x1_0000_0055)))?.code == .corrupt)
     }
 
+    @Test func `a restore to a zxid does not cross the missing end of an epoch`() throws {
+        let directory = try TemporaryDirectory()
+        var store = try directory.store()
+        try store.write(DataTree(hashSeed: 42, extendedTypes: true).snapshot)
+        let (early, late) = (Zxid(epoch: 1).next, Zxid(epoch: 2).next)
+        var log = try directory.log(after: .zero)
+        for zxid in [early, late] {
+            let header = TxnHeader(
+                session: SessionID(1), cxid: 1, zxid: zxid, time: 5, type: .setData)
+            let txn = Txn.setData(path: "/", data: [1], version: Int32(zxid.epoch))
+            log.append([LogEntry(header: header, txn: txn, digest: nil)])
+            try log.roll()
+        }
+
+        var files = try directory.files()
+        for end in [early, early.next] {
+            var summary = LogSummary(last: late, committed: late)
+            summary.lineage.append(Lineage.Epoch(number: 2, nonce: 7, base: end))
+            try LineageFile.save(summary, in: &files)
+            #expect(refusal(directory, to: .zxid(late))?.code == (end == early ? nil : .missing))
+            #expect(refusal(directory, to: .zxid(early)) == nil)
+        }
+    }
+
     @Test func `dropping ephemerals ends every session and leaves the rest`() throws {
         let directory = try StorageFixture("01-history-quorum1").copy()
         let kept = try restore(directory, to: .end)

@@ -18,7 +18,7 @@ GROUPS = {
         crash_reports backup_service doctor doctor_healthy emergencies first_commands jobs shell_values
         keeper_move locks migrate operations previews process recovery_tools restore server_program shell shell_editor
         all_clear startup_check tools top transfer tree preloads address_passwords undo member_states
-        isolation_tools""",
+        isolation_tools missing_data""",
     "console": "console console_* http_limits monitoring prometheus",
     "chart": "chart container kubernetes kubernetes_*",
     "examples": "example_libraries example_systems examples fault_matrix midonet midonet_* opennetvm_frames",

@@ -29,7 +29,8 @@ struct BackupCommand: AsyncParsableCommand {
             and list of members. The server may keep running. --all copies every snapshot and log, so that earlier \
             transactions can be restored, as far back as autopurge has kept them. If older logs \
             are missing, it names the range that the copy cannot restore. Given a zoo.cfg, \
-            it asks the member whether it is in sync, records that, and warns if not.
+            it asks the member whether it is in sync, records that, and exits with 1 if not. To back \
+            up a stopped member, name its dataDir.
 
             With OUT alone, it downloads a snapshot from an Aviary server's client port. That \
             needs an administrator's login: in an ensemble from `aviary init`, the client admin.
@@ -49,9 +50,11 @@ struct BackupCommand: AsyncParsableCommand {
               aviary backup /backup/today --client-dir orders/clients/admin
               aviary backup --follow /backup/orders --keep 7d --client-dir orders/clients/admin
 
-            Exit status: 0 the backup is complete and verified; 1 the latest state cannot be built, since files are corrupt or missing; 2 wrong \
+            Exit status: 0 the backup is complete and verified; 1 the latest state cannot be built, since files are corrupt or missing, \
+            or the member was not in sync; 2 wrong \
             usage, the transaction log was not found, no server sent a snapshot, or a file could \
-            not be read or written. Unless it is 0, there is no OUT. With --follow: 0 stopped by a \
+            not be read or written. After a failure there is no OUT, except for the copy of a member \
+            that was not in sync. With --follow: 0 stopped by a \
             signal; 2 wrong usage, no permission, or OUT cannot be used.
             """)
 
@@ -171,6 +174,12 @@ struct BackupCommand: AsyncParsableCommand {
         let output = Output()
         if json { output.json { write(result, &$0) } } else { report(result, output) }
         try output.finish()
+
+        // The copy may be all that is left one day, but a job must not delete older backups for it.
+        if result.freshness?.state == .outOfSync {
+            throw ToolExit.found(
+                "\(out) was kept, but is not a current backup; back up a member that is serving")
+        }
     }
 
     private func runUntilStopped() async throws {
@@ -199,6 +208,7 @@ struct BackupCommand: AsyncParsableCommand {
         let progress = Progress()
         defer { progress.finish() }
         try directories.requireLog()
+        try directories.requireNewestLog()
         let files = try Place.open(try directories.snapshots(), progress)
         let logs = try Place.open(try directories.logs(), progress)
         var settings = Backup.Settings(recovery: .tools)

@@ -44,12 +44,15 @@ struct BackupFreshness {
             return (State(rawValue: remark) ?? .unknown, .none)
         }
         guard let configuration = server.configuration else {
-            return (Files.exists("\(snapshots)/\(EpochFiles.names[0])") ? .unknown : .inSync, .none)
+            return (state(ofFilesIn: snapshots), .none)
         }
         guard let members = configuration.ensemble,
             members.members.count > 1 || configuration.core.reconfigEnabled
         else { return (.inSync, .none) }
-        guard let host = configuration.plainHost else { return (.unknown, .none) }
+        guard let host = configuration.plainHost else {
+            let stored = state(ofFilesIn: snapshots)
+            return (stored == .outOfSync ? stored : .unknown, .none)
+        }
         // The command may run in another container, where the member is not on localhost.
         let own = members.members.filter { $0.id == configuration.core.server }.flatMap(\.addresses)
         for name in [host.name] + own.map(\.host) {
@@ -61,6 +64,15 @@ struct BackupFreshness {
             return (.inSync, try awaitLog(upTo: Zxid(zxid ?? 0), in: snapshots))
         }
         return (.outOfSync, .none)
+    }
+
+    /// What the files alone reveal. A recovering member knows that it may lack acknowledged writes.
+    private static func state(ofFilesIn directory: String) -> State {
+        let names = Files.names(in: directory) ?? []
+        if names.contains(RecoveringFile.name), !StandaloneInterlude.isStandalone(names) {
+            return .outOfSync
+        }
+        return names.contains(EpochFiles.names[0]) ? .unknown : .inSync
     }
 
     private static let maximumLogLag = Duration.seconds(3)

@@ -25,7 +25,8 @@ struct VerifyDataCommand: ParsableCommand {
             Recovers the directory in memory with the code that a server starts with, and changes \
             nothing: a repair that a start would make, such as truncating a torn log, is only \
             reported. A server may be running; then the last log may look torn for a moment. Of a backup, \
-            it reads all files, and lists the times that they can restore.
+            it reads all files, and lists the times that they can restore. A directory must have \
+            data; a zoo.cfg may be that of a new server.
 
             With --json there is one object: starts, directory, and either snapshot, logs (name, \
             transactions), lastZxid, nodes, ephemerals, containers, ttls, dataBytes, sessions, \
@@ -38,7 +39,7 @@ struct VerifyDataCommand: ParsableCommand {
               aviary data verify /var/lib/aviary --log-dir /var/log/aviary --json
 
             Exit status: 0 a server would start; 1 it would not, or needs a repair from its peers, \
-            or a backup has damaged files, or --require-data finds none; \
+            or a backup has damaged files, or there is no data; \
             2 wrong usage, the transaction log was not found, or the files cannot be read.
             """)
 
@@ -50,10 +51,7 @@ struct VerifyDataCommand: ParsableCommand {
         completion: .directory)
     var logDir: String?
 
-    @Flag(
-        help:
-            "Exit with 1 if there is no snapshot and no log, as in a backup that was never written."
-    )
+    @Flag(help: "Exit with 1 if there is no data, even if a zoo.cfg is named.")
     var requireData = false
 
     @Flag(help: "Print one JSON object.")
@@ -72,8 +70,9 @@ struct VerifyDataCommand: ParsableCommand {
             var start = StartupDryRun(directories)
             let tree = try dryRunStartup(&start, files, logs)
             try directories.requireLog()
-            if requireData, start.recovery.start == nil, start.recovery.replayed == 0 {
-                throw StorageError(.missing, "there is no data in \(dataDir); is its disk mounted?")
+            try directories.requireNewestLog()
+            if requireData || directories.configuration == nil, start.recovery.replayed == 0 {
+                try StartupDryRun.requireData(files, logs)
             }
             let epoch = try EpochFiles.epoch(EpochFiles.names[0], in: files)
             progress.finish()
@@ -102,17 +101,11 @@ struct VerifyDataCommand: ParsableCommand {
         }
     }
 
-    /// Retries once, because files may briefly look damaged while a server writes them.
     private func dryRunStartup(
         _ start: inout StartupDryRun, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
     ) throws(StorageError) -> DataTree {
         do throws(StorageError) {
-            return try start.run(files, logs)
-        } catch {
-            Clock.sleep(milliseconds: 50)
-        }
-        do throws(StorageError) {
-            return try start.run(files, logs)
+            return try start.runBesideServer(files, logs)
         } catch {
             throw error.advising(for: files)
         }

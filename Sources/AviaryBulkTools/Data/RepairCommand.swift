@@ -16,7 +16,8 @@ struct RepairCommand: ParsableCommand {
             Keeps every transaction up to the first corrupt or missing one, and prints the intact \
             ones after it that it discards. It writes the result as a snapshot in a new epoch, and \
             closes all sessions, because their clients may have seen discarded writes. The old files \
-            are set aside, not deleted; the output has the command that brings them back.
+            are set aside, not deleted; the output has the command that brings them back. If the \
+            newest log is missing, the repair keeps what the other files have.
 
             A torn last entry needs no repair: it was never acknowledged, and a starting server \
             truncates it. A member of an ensemble is refused: it repairs itself from its leader.
@@ -59,7 +60,7 @@ struct RepairCommand: ParsableCommand {
     func run() throws {
         let output = Output()
         do throws(StorageError) {
-            let result = try repair(try ServerDirectories(server, logDir: logDir), output)
+            let result = try repair(output)
             if json { output.json { write(result, &$0) } } else { report(result, output) }
         } catch {
             output.flush()
@@ -70,17 +71,24 @@ struct RepairCommand: ParsableCommand {
 
     /// Repairs the data, unless this is a dry run. Returns nil if a server would start without a
     /// repair.
-    private func repair(
-        _ directories: ServerDirectories, _ output: Output
-    ) throws(StorageError) -> Result? {
+    private func repair(_ output: Output) throws(StorageError) -> Result? {
         let progress = Progress()
         defer { progress.finish() }
-        try directories.requireLog()
-        try requireStandalone(directories)
+        var directories = try ServerDirectories(server, logDir: logDir)
+
+        // A lost log is proof of a standalone server's data, and may have taken its directory with it.
+        let loss = try lostLog(directories)
+        if loss == nil {
+            try directories.requireLog()
+            try requireStandalone(directories)
+        } else if FileKind(directories.logDir) == .absent {
+            directories = try ServerDirectories(server, logDir: directories.dataDir)
+        }
+
         let aside = try SetAside(directories, at: Timestamp(milliseconds: Clock.wallMilliseconds))
         let files = try Place.open(try directories.snapshots(), progress)
         let logs = try Place.open(try directories.logs(), progress)
-        guard let cause = try damage(directories, files, logs) else { return nil }
+        guard let cause = try damage(directories, files, logs) ?? loss else { return nil }
         guard aside.moves.first?.from == files.directory else {
             throw StorageError(.missing, "\(cause.finding); restore a backup")
         }
@@ -95,6 +103,18 @@ struct RepairCommand: ParsableCommand {
         tree.beginEpoch(epoch)
         if !dryRun { try target.write(tree, epoch: epoch, inPlaceOf: files, aside) }
         return Result(salvage: salvage, cause: cause, last: last, epoch: epoch, undo: aside.undo)
+    }
+
+    /// The server's complaint about its newest log; nil if that exists.
+    private func lostLog(_ directories: ServerDirectories) throws(StorageError) -> StorageError? {
+        if !directories.isLogDirStated { try directories.requireLog() }
+        do throws(StorageError) {
+            try directories.requireNewestLog()
+            return nil
+        } catch {
+            guard error.isDamage else { throw error }
+            return error
+        }
     }
 
     /// Why a server would not start; nil if it would.

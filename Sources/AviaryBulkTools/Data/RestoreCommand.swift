@@ -28,9 +28,9 @@ struct RestoreCommand: ParsableCommand {
             before its newest snapshot. Apache's snapshots are fuzzy: if one holds transactions after \
             the target, an older one is needed.
 
-            Sessions and ephemeral nodes are kept, and expire unless their clients reconnect. Use \
-            --drop-ephemerals when transactions are lost: clients whose sessions continue are not \
-            notified that watched nodes went back. A subtree never keeps sessions.
+            All sessions end, with their ephemeral nodes, so that no client goes on with a lock that \
+            the backup lacks. --no-drop-ephemerals keeps them for a move that loses no write, and \
+            --keep-zxid for inspection. A subtree never keeps sessions.
 
             A member starts with the list that `aviary data set-aside` has kept, or else with the \
             backup's, if its zoo.cfg is an older one of the same ensemble. The output names them.
@@ -45,7 +45,7 @@ struct RestoreCommand: ParsableCommand {
               aviary restore /backup/all /tmp/before --to-time 2026-11-21T04:46:00Z --dry-run
               aviary restore /backup/all /tmp/app --subtree /app --as /restored/app
 
-            Exit status: 0 restored; 1 the backup is corrupt or does not contain the requested state; \
+            Exit status: 0 restored; 1 the backup is empty, incomplete or corrupt, or does not contain the requested state; \
             2 wrong usage, the transaction log was not found, or a file could not be read or written.
             """)
 
@@ -78,8 +78,12 @@ struct RestoreCommand: ParsableCommand {
     @Flag(help: "Start no new epoch; servers will reject clients that have seen later zxids.")
     var keepZxid = false
 
-    @Flag(help: "End all sessions, as if each had been closed.")
-    var dropEphemerals = false
+    @Flag(
+        inversion: .prefixedNo,
+        help:
+            "End all sessions, as if each had been closed. The default, unless --keep-zxid is given."
+    )
+    var dropEphemerals: Bool?
 
     @Flag(help: "Start with the members in zoo.cfg, not with former ones or those of the backup.")
     var forgetMembers = false
@@ -101,17 +105,22 @@ struct RestoreCommand: ParsableCommand {
         if newPath != nil && subtree == nil {
             throw ValidationError("--as needs --subtree.")
         }
+        if dropEphemerals == false && subtree != nil {
+            throw ValidationError("A subtree keeps no sessions; drop --no-drop-ephemerals.")
+        }
         do throws(StorageError) { _ = try settings() } catch {
             throw ValidationError(error.message)
         }
     }
+
+    private var endsSessions: Bool { dropEphemerals ?? !keepZxid }
 
     private func settings() throws(StorageError) -> Restoration.Settings {
         var settings = Restoration.Settings(recovery: .tools)
         if let subtree {
             settings.subtree = try Subtree(path: subtree.path, newPath: newPath?.path)
         }
-        settings.dropsEphemerals = dropEphemerals
+        settings.dropsEphemerals = endsSessions
         return settings
     }
 
@@ -243,7 +252,7 @@ struct RestoreCommand: ParsableCommand {
         if let members = result.members.members {
             output.line("  members    \(members.ids.listed), \(result.members.origin)")
         }
-        if subtree != nil || dropEphemerals {
+        if subtree != nil || endsSessions {
             output.line(
                 "  dropped    \(Words.count(restoration.droppedEphemerals, "ephemeral node")), "
                     + Words.count(restoration.droppedSessions, "session"))

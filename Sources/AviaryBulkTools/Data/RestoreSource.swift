@@ -18,7 +18,8 @@ struct RestoreSource {
 
     /// Writes its warnings to standard error.
     ///
-    /// - Throws: `missing` if no history has the time, or two disagree about it or about the zxid.
+    /// - Throws: `missing` if no history has the time, or two disagree about it or about the zxid; also
+    ///   if the source has no data, or lacks a part of the latest state when that is the target.
     init(_ point: Restoration.Target, in source: ServerDirectories, _ progress: Progress)
         throws(StorageError)
     {
@@ -31,6 +32,9 @@ struct RestoreSource {
         case .zxid(let zxid): try choose(zxid, among: all, progress)
         case .time(let time): try choose(Timestamp(milliseconds: time), among: all, progress)
         }
+        try StartupDryRun.requireData(history.snapshots(progress), history.logs(progress))
+        if target == .end { try requireLatestState(of: source, progress) }
+
         progress.finish()
         if history.kind != .current { writeToStandardError("aviary: using \(history.name)\n") }
         if history.replacement != nil {
@@ -51,6 +55,21 @@ struct RestoreSource {
     /// history can have used the same zxids.
     func unambiguousDirectory(of history: SourceHistory) -> String? {
         histories.contains { $0.kind == .setAside(.diverged) } ? history.snapshotDirectory : nil
+    }
+
+    /// Makes the checks of `data verify`, so that lost writes are not taken for the end of the data.
+    private func requireLatestState(of source: ServerDirectories, _ progress: Progress)
+        throws(StorageError)
+    {
+        var start = StartupDryRun(source)
+        do throws(StorageError) {
+            _ = try start.runBesideServer(history.snapshots(progress), history.logs(progress))
+            try source.requireNewestLog()
+        } catch {
+            guard error.isDamage else { throw error }
+            throw StorageError(
+                error.code, "\(error.message). An earlier state can be named with --to-zxid")
+        }
     }
 
     private mutating func choose(_ zxid: Zxid, among all: [SourceHistory], _ progress: Progress)

@@ -107,4 +107,11 @@ package struct ServerDirectories {
             "there is no transaction log in \(logFiles.directory), so acknowledged writes could be "
                 + "missing; \(advice)")
     }
+
+    /// Fails if a standalone server would not start because its newest log is lost. Call it after
+    /// `requireLog`, unless `isLogDirStated`.
+    func requireNewestLog() throws(StorageError) {
+        let directory = FileKind(logDir) == .absent ? logDir : try logs()
+        try NewestLog.check(snapshots: try snapshots(), logs: directory)
+    }
 }

@@ -1,6 +1,7 @@
 import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
+import AviarySystem
 import AviaryWire
 
 /// A dry run of a server's startup, in memory and with the server's own code.
@@ -32,6 +33,38 @@ struct StartupDryRun {
         if let repair = startup.repair { throw repair.cause }
         try SelfContainedMark.check(tree.lastProcessedZxid, reaches: marked, in: files)
         return tree
+    }
+
+    /// Like `run`, but retries once, because files may briefly look damaged while a server writes them.
+    mutating func runBesideServer(_ files: borrowing ServerFiles, _ logs: borrowing ServerFiles)
+        throws(StorageError) -> DataTree
+    {
+        do throws(StorageError) {
+            return try run(files, logs)
+        } catch {
+            Clock.sleep(milliseconds: 50)
+        }
+        return try run(files, logs)
+    }
+
+    /// Fails on files that a server would start on, but that have no data: those of a bare mount point, or
+    /// of a member that has not yet received any from a leader.
+    static func requireData(_ files: borrowing ServerFiles, _ logs: borrowing ServerFiles)
+        throws(StorageError)
+    {
+        guard let newest = try SnapshotFile.all(in: files).last else {
+            throw StorageError(
+                .missing,
+                "there is no snapshot in \(files.directory), so it has no data; name the directory that "
+                    + "contains version-2, and check that its disk is mounted")
+        }
+        guard newest.zxid <= .zero, try LogFile.names(in: logs).isEmpty,
+            try files.contains(RecoveringFile.name)
+        else { return }
+        throw StorageError(
+            .missing,
+            "there is no data in \(files.directory), since its member had not joined the ensemble; use "
+                + "another member's data or backup")
     }
 
     private func standaloneSettings(_ files: borrowing ServerFiles) throws(StorageError)

@@ -46,7 +46,7 @@ struct DataDirectory: ~Copyable {
         if configuration.requiresData, configuration.ensemble == nil {
             try checkHasData(configuration)
         }
-        _ = try SeparateLogMark(configuration)
+        try NewestLog.check(snapshots: paths[0], logs: paths[1])
     }
 
     /// A running backup locks its directory, which also has its earlier histories as subdirectories.
@@ -105,7 +105,8 @@ struct DataDirectory: ~Copyable {
         let (dataPath, logPath) = (configuration.snapshotDirectory, configuration.logDirectory)
         var dataFiles = try PosixFiles(directory: dataPath)
         let dataLock = try DirectoryLock(dataFiles)
-        let logMark = try SeparateLogMark(configuration)
+        try NewestLog.check(snapshots: dataPath, logs: logPath)
+        let hadLogDirectory = Files.exists(logPath)
         var logFiles = try PosixFiles(directory: logPath)
         let areApart = logFiles.directory != dataFiles.directory
         let locks = Locks(data: dataLock, log: areApart ? try DirectoryLock(logFiles) : nil)
@@ -118,16 +119,19 @@ struct DataDirectory: ~Copyable {
         var recovery = Recovery(configuration.recoverySettings())
         let tree: DataTree
         if var member = startup {
+            try dataFiles.removeDurably([NewestLog.fileName, NewestLog.formerFileName])
             tree = try member.recover(snapshots: &dataFiles, logs: &logFiles)
             (startup, recovery) = (member, member.recovery)
             notes += member.notes
         } else {
             try configuration.checkStandaloneStart(on: StoredMembership.load(from: dataFiles))
-            try Repair.checkNoneIsUnfinished(in: dataFiles)
-            tree = try recovery.recover(snapshots: &dataFiles, logs: &logFiles)
-            try StandaloneInterlude.begin(after: tree.lastProcessedZxid, in: &dataFiles, &notes)
+            tree = try Self.recoverAlone(&recovery, &dataFiles, logs: &logFiles, &notes)
+            if !hadLogDirectory, !recovery.isNew, try !SelfContainedMark.exists(in: dataFiles) {
+                notes.warning(
+                    "\(logFiles.directory) did not exist, so the server starts from its snapshot alone; if it has "
+                        + "logged before, stop it now and check that the log disk is mounted")
+            }
         }
-        try logMark?.update(in: &dataFiles, logDirectory: logFiles.directory, notes: &notes)
         try Self.removeBackupMark(in: &dataFiles, &notes)
         var statistics = DiskStatistics()
         statistics.recoveryTime.add(Clock.now.monotonicMilliseconds - start)
@@ -170,6 +174,20 @@ struct DataDirectory: ~Copyable {
         replayed = recovery.replayed
         self.notes = notes + recovery.findings
         self.tree = tree
+    }
+
+    private static func recoverAlone(
+        _ recovery: inout Recovery, _ files: inout PosixFiles, logs logFiles: inout PosixFiles,
+        _ notes: inout [StartupNote]
+    ) throws(StorageError) -> DataTree {
+        try Repair.checkNoneIsUnfinished(in: files)
+        let tree = try recovery.recover(snapshots: &files, logs: &logFiles)
+
+        // Recovery may have removed an empty log, and another server may have added some.
+        try NewestLog.save(upTo: tree.lastProcessedZxid, of: logFiles, in: &files)
+        try files.removeDurably([NewestLog.formerFileName])
+        try StandaloneInterlude.begin(after: tree.lastProcessedZxid, in: &files, &notes)
+        return tree
     }
 
     private static let maximumPreallocationKiB = 256 << 10

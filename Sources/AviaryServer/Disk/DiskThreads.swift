@@ -30,6 +30,10 @@ final class DiskThreads: Sendable {
     let snapshots: Mutex<SnapshotStore<PosixFiles>>
     /// An ensemble member's additional files; nil in a standalone server.
     let member: Mutex<MemberFiles?>
+    /// Where a standalone server records its newest log; nil in a member.
+    let standaloneDirectory: String?
+    /// The zxid in the name of the recorded log; nil if the next sync has to record it.
+    let recordedLog = Mutex<Zxid?>(nil)
     private let health = Mutex(Health())
     let purger: Purger
     /// Apart from `faults`, which decide who may lead and which changes of members are allowed. A member
@@ -61,6 +65,7 @@ final class DiskThreads: Sendable {
         self.member = Mutex(member)
         purger = Purger(configuration, logger)
         let (data, logs) = (configuration.snapshotDirectory, configuration.logDirectory)
+        standaloneDirectory = configuration.ensemble == nil ? data : nil
         probes = (data == logs ? [data] : [data, logs]).map { DirectoryProbe($0, logger) }
         slowSyncMilliseconds = Int64(configuration.fsyncWarningThresholdMilliseconds)
         measured = Mutex(statistics)
@@ -154,6 +159,7 @@ final class DiskThreads: Sendable {
                 return false
             }
             measure(times, count: count, flushedFrom: start, to: Clock.now.monotonicMilliseconds)
+            recordNewLog()
             driver.persisted(last)
         case .enterEpoch(let zxid):
             return persist(driver) { log throws(StorageError) in
@@ -163,7 +169,9 @@ final class DiskThreads: Sendable {
             }
         case .perform(.rollLog):
             return persist(driver) { log throws(StorageError) in try log.roll() }
-        case .perform(.writeSnapshot(let snapshot)): write(snapshot, driver)
+        case .perform(.writeSnapshot(let snapshot)):
+            recordLogBeforeSnapshot()
+            write(snapshot, driver)
         case .perform(.noteCommitted(let zxid)): note(committed: zxid)
         case .perform(let order): return carryOut(order, driver)
         }

@@ -16,6 +16,8 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
     private let preallocateBytes: Int
     private let sizeLimitBytes: Int
     private var current: Segment?
+    /// The zxid in the name of the file that was opened last.
+    private var lastOpened: Zxid?
     /// The zxid of the last appended transaction.
     package private(set) var lastZxid: Zxid
     /// Entries that are appended but not known to be durable. They are flushed as one batch.
@@ -49,6 +51,12 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
 
     /// The size of the entries that the next `flush` writes.
     package var pendingByteCount: Int { pending.readableBytes }
+
+    /// The file that was written last; nil before the first write, and while entries await a `flush`.
+    package var newest: NewestLog? {
+        guard let lastOpened, firstPending == nil else { return nil }
+        return NewestLog(first: lastOpened, reached: lastZxid)
+    }
 
     /// Buffers a transaction for the next `flush`.
     ///
@@ -162,6 +170,7 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
         try files.sync(name)
         try files.syncDirectory()
         current = Segment(name: name, position: header.count, size: header.count)
+        lastOpened = zxid
     }
 }
 

@@ -54,6 +54,11 @@ package struct Restoration: Sendable {
         case .zxid(let zxid): limited.limit = zxid
         case .time(let time): limited.limit = try Self.lastZxid(before: time, files, logFiles)
         }
+
+        // Only the lineage reveals a missing log at the end of an epoch. Its commit point is left out,
+        // because a target may be earlier.
+        limited.summary = try LineageFile.load(last: .zero, in: files)
+        limited.summary?.committed = .zero
         recovery = Recovery(limited)
         var tree: DataTree
         do throws(StorageError) {
@@ -65,14 +70,6 @@ package struct Restoration: Sendable {
         if let limit = limited.limit, tree.lastProcessedZxid != limit {
             let reason = "the transaction before it is \(tree.lastProcessedZxid)"
             throw try outside(limit, because: reason, files, logFiles)
-        }
-        // Logs that end before the commit point cause only a warning, because backups made by
-        // earlier releases may record a commit that happened after their logs were copied.
-        if limited.limit == nil, let summary = try LineageFile.load(last: .zero, in: files),
-            summary.committed.counter > 0, summary.committed > tree.lastProcessedZxid
-        {
-            recovery.findings.warning(
-                "the logs end at \(tree.lastProcessedZxid), but \(summary.committed) was committed")
         }
         if try files.contains(RecoveringFile.name) {
             recovery.findings.warning(Backup.recoveringNote)

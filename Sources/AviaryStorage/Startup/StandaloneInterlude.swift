@@ -25,6 +25,11 @@ package enum StandaloneInterlude {
         )
     }
 
+    /// Whether the files of a directory show no member of Aviary's since its last standalone server.
+    package static func isStandalone(_ names: [String]) -> Bool {
+        !names.contains(EpochFiles.member) || names.contains(name)
+    }
+
     /// Whether a standalone server has written since the member last ran.
     static func hasWritten<Files: FileSystem & ~Copyable>(
         upTo last: Zxid, in files: borrowing Files

@@ -79,9 +79,7 @@ struct PodVolume {
         // and so the same temporary name.
         NewDirectory(snapshots).abandon(inner: nil)
         if let backup {
-            return try BulkCommands.restore([
-                backup, dataDir, "--drop-ephemerals", "--forget-members",
-            ])
+            return try BulkCommands.restore([backup, dataDir, "--forget-members"])
         }
         let target = RestoredDirectory(dataDir: dataDir)
         let empty = try Place.open(snapshots, Progress())

@@ -88,8 +88,8 @@ class AllClear(ToolCase):
 
     def test_an_empty_directory_fails_where_that_was_asked(self):
         server = self.server()
-        self.ends(0, "data", "verify", server.data)
-        self.ends(1, "data", "verify", server.data, "--require-data")
+        self.ends(0, "data", "verify", server.configuration)
+        self.ends(1, "data", "verify", server.configuration, "--require-data")
         server.start().client().close_session()
         self.ends(0, "backup", "--all", server.configuration, "whole")
         self.ends(0, "data", "verify", "whole", "--require-data")

@@ -277,7 +277,7 @@ class RunningEnsemble(InitCase):
         harness.wait_until(lambda: 'Mode' not in self.says(member, 'srvr'), 60, 'that the member stops serving')
         for words in (('backup', member, 'old'), ('data', 'verify', 'old'), ('restore', 'old', 'restored')):
             run = self.run_tool(*words)
-            self.assertEqual(0, run.returncode, run.stderr)
+            self.assertEqual(1 if words[0] == 'backup' else 0, run.returncode, run.stderr)
             self.assertRegex(run.stderr, r'was not in sync.* of 20\d\d-')
 
 

@@ -82,21 +82,31 @@ class AfterARestore(unittest.TestCase):
         self.assertIsNone(later.kazoo.exists('/lost-19'))
         return kept, answer
 
-    def test_clients_are_served_or_hear_that_their_session_is_over(self):
-        kept, _ = self.go_back(self.serve())
+    def test_the_sessions_of_the_backup_go_on_if_that_was_asked(self):
+        kept, _ = self.go_back(self.serve(), '--no-drop-ephemerals')
         self.assertTrue(kept.goes_on())
         self.assertNotIn(KazooState.LOST, kept.states)
         self.assertEqual(kept.session, kept.kazoo.exists('/kept').ephemeralOwner)
 
-    def test_all_hear_it_if_sessions_are_dropped(self):
-        kept, answer = self.go_back(self.serve(), '--drop-ephemerals')
-        self.assertEqual(1, answer['droppedSessions'])
+    def test_all_clients_hear_that_their_session_is_over(self):
+        server = self.serve()
+        without_nodes = Client(self, server.hosts)
+        kept, answer = self.go_back(server)
+        self.assertEqual((2, 0), (answer['droppedSessions'], answer['sessions']))
+        self.assertFalse(without_nodes.goes_on())
         self.assertFalse(kept.goes_on())
         self.assertIsNone(kept.kazoo.exists('/kept'))
 
+    def test_data_for_inspection_keeps_its_ephemeral_nodes_unless_they_are_dropped(self):
+        server = self.serve()
+        Client(self, server.hosts).kazoo.create('/held', ephemeral=True)
+        preview = ('restore', server.data, server.directory / 'new', '--dry-run', '--keep-zxid')
+        self.assertEqual(1, tool(*preview)['ephemerals'])
+        self.assertEqual(0, tool(*preview, '--drop-ephemerals')['ephemerals'])
+
     @needs_apache
     def test_apache_serves_them_too(self):
-        kept, _ = self.go_back(self.serve('apache'))
+        kept, _ = self.go_back(self.serve('apache'), '--no-drop-ephemerals')
         self.assertTrue(kept.goes_on())
 
     def test_a_second_restore_within_a_minute_is_later_still(self):
@@ -139,7 +149,7 @@ class Members(unittest.TestCase):
         self.ensemble.start()
         self.client = Client(self, self.ensemble.hosts)
 
-    def test_all_members_are_restored_and_clients_go_on(self):
+    def test_all_members_are_restored_and_clients_get_new_sessions(self):
         self.client.kazoo.create('/kept')
         self.ensemble.wait_until_in_step()
         folder = self.ensemble.directory / 'backup'
@@ -155,7 +165,7 @@ class Members(unittest.TestCase):
         for member in self.ensemble.members:
             member.spawn()
         self.ensemble.wait_until_serving()
-        self.assertTrue(self.client.goes_on())
+        self.assertFalse(self.client.goes_on())
         self.assertIsNotNone(self.client.kazoo.exists('/kept'))
         self.assertIsNone(self.client.kazoo.exists('/lost'))
         self.assertEqual([], self.ensemble.disagreements())

@@ -2,6 +2,7 @@
 
 import json
 import statistics
+import subprocess
 import time
 
 import harness
@@ -60,7 +61,9 @@ class AheadOfTheLog(DeploymentCase):
         for milliseconds, is_in_sync in ((300, True), (FROZEN, False)):
             slow.disk.become(sync_milliseconds=milliseconds)
             slow.write(5)
-            run = self.aviary("backup", slow.configuration, self.folder / f"backup{milliseconds}", "--json")
+            run = subprocess.run([harness.BIN / "aviary", "backup", slow.configuration,
+                                  self.folder / f"backup{milliseconds}", "--json"], capture_output=True, check=False)
+            self.assertEqual(0 if is_in_sync else 1, run.returncode, run.stderr)
             report = json.loads(run.stdout)
             self.assertEqual((is_in_sync, is_in_sync), (report["inSync"], report["lastZxid"] == slow.field("Zxid")))
         slow.disk.become()

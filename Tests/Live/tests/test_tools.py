@@ -349,7 +349,8 @@ class Backups(ToolCase):
         near = [name + step for name in names for step in (0, 1, 5) if 0 < name + step <= last]
         for target in sorted({*targets, *near}):
             with self.subTest(zxid=target):
-                restored = self.value('restore', 'all', f'at-{target}', '--to-zxid', hex(target))
+                restored = self.value('restore', 'all', f'at-{target}', '--to-zxid', hex(target),
+                                      '--no-drop-ephemerals')
                 self.assertEqual(hex(target), restored['lastZxid'])
                 self.assertEqual([], [note for note in restored['notes'] if 'differs' in note])
                 self.assertEqual(self.model(changes, target), self.tree(f'at-{target}'))

@@ -1,0 +1,54 @@
+package import AviaryStorage
+import AviarySystem
+
+/// The check for a lost log, which the server and the offline tools share.
+extension NewestLog {
+    /// Releases up to 1.1.0 recorded only the directory of the log, and only if it was a separate one.
+    package static let formerFileName = "separate-log"
+
+    /// Checks that a standalone server's newest log exists. Neither directory needs to.
+    ///
+    /// - Throws: `missing` if the log is lost.
+    package static func check(snapshots: String, logs: String) throws(StorageError) {
+        guard let finding = finding(snapshots: snapshots, logs: logs) else { return }
+
+        // A directory that this user cannot list may well have the log.
+        do { try Files.checkAccess(to: logs) } catch {
+            if error == .permissionDenied {
+                throw StorageError(
+                    .failed, "cannot read the directory \(logs): \(error)", isDenied: true)
+            }
+        }
+
+        let remedy =
+            try SnapshotFile.all(in: PosixFiles(reading: snapshots)).isEmpty
+            ? "aviary data repair has no snapshot to keep: run aviary data set-aside, and restore a backup"
+            : "restore a backup, or give up its writes with aviary data repair"
+        throw StorageError(
+            .missing,
+            "\(finding); check that dataLogDir is right and its disk is mounted. If the log is lost, \(remedy)"
+        )
+    }
+
+    private static func finding(snapshots: String, logs: String) -> String? {
+        // A record is void once a member has used the data, since a leader may replace its logs.
+        let names = Files.names(in: snapshots) ?? []
+        guard StandaloneInterlude.isStandalone(names) else { return nil }
+
+        // A running server records a log after it has created it, so read the record first. Logs in the
+        // wrong one of the two directories are not lost, and recovery reports them.
+        let record = (try? readTextFile("\(snapshots)/\(fileName)")).flatMap(NewestLog.init(text:))
+        let present = [logs, snapshots].flatMap { Files.names(in: $0) ?? [] }
+        if let record, record.isMissing(among: present) {
+            return "\(record.name), the newest transaction log, is missing from \(logs)"
+        }
+
+        // If the recorded directory exists and contains no log, nothing was logged.
+        guard let directory = try? readTextFile("\(snapshots)/\(formerFileName)"),
+            !present.contains(where: LogFile.isLog),
+            Files.names(in: directory)?.contains(where: LogFile.isLog) != false
+        else { return nil }
+        return
+            "there is no transaction log in \(logs), but this data was last logged to \(directory)"
+    }
+}
