@@ -1,8 +1,8 @@
 """Observes the behavior that scripts and monitoring rely on, one fact a line, for Scripts/check-api.
 
-A fact is an exit status, a JSON field and its type, an HTTP status, or a metric with its type and labels. Text is a fact,
-with its numbers masked, only where it is Apache's or a list for scripts. To guard a command or route that the manual
-shows, add it here and run Scripts/check-api --update.
+A fact is an exit status, a JSON field and its type, an HTTP status, or a metric with its type and labels. Text is a
+fact, with its numbers masked, only where it is Apache's or a list for scripts. To guard a command or route that the
+manual shows, add it here and run Scripts/check-api --update.
 """
 
 import contextlib

@@ -21,8 +21,8 @@ CREATOR = [(31, "auth", "")]
 WORDS = ("conf", "cons", "dirs", "dump", "envi", "mntr", "srvr", "stat", "wchc", "wchp")
 CONSOLE_ROUTES = (
     "/api/state", "/api/sessions", "/api/watches", "/api/storage", "/api/findings", "/api/settings", "/api/login",
-    "/api/children", "/api/children?path=/app", "/api/node?path=/app", "/api/node?path=/missing", "/api/below?path=/app",
-    "/api/compare",
+    "/api/children", "/api/children?path=/app", "/api/node?path=/app", "/api/node?path=/missing",
+    "/api/below?path=/app", "/api/compare",
 )
 
 

@@ -77,7 +77,7 @@ class Promises(unittest.TestCase):
     def test_each_kind_of_break_needs_its_own_step(self):
         lock, layout = "Lock: struct Lock", "Layout: enum Layout"
         cases = [
-            ("AviaryRecipes", [lock, "Lock: func take(_: Int)"], [lock, "Lock: func take()"], "`Lock.take(_:)`", "`Lock`"),
+            ("AviaryRecipes", [lock, "Lock: func f(_: Int)"], [lock, "Lock: func f()"], "`Lock.f(_:)`", "`Lock`"),
             ("AviaryRecipes", [layout], [layout, "Layout: case both"], "`Layout.both`", "`Layout`"),
             ("configuration", ["admin.nodeAccess"], [], "`admin.nodeAccess=open`", "`admin.serverPort`"),
             ("metrics", ["leader: mntr zk_learners"], [], "`zk_learners`", "`mntr`"),
