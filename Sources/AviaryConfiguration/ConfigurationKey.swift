@@ -123,7 +123,7 @@ extension ConfigurationKey {
     private static let strictValues = [
         "skipACL": "no", "sessionRequireClientSASLAuth": "true", "enforce.auth.enabled": "true",
         "audit.enable": "true", "DigestAuthenticationProvider.enabled": "false",
-        "allowSaslFailedClients": "false",
+        "allowSaslFailedClients": "false", "client.portUnification": "false",
         "admin.enableServer": "false", AdminConfiguration.NodeAccess.key: "closed",
     ]
 

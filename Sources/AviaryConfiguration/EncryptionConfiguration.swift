@@ -32,8 +32,8 @@ package struct EncryptionConfiguration: Sendable, Hashable {
     package var secureClientPort = -1
     /// A host name or address; nil for all addresses.
     package var secureClientPortAddress: String?
-    /// Whether `clientPort` also accepts TLS.
-    package var clientPortUnification = false
+    /// The value of `client.portUnification` as written; nil if it is not set.
+    package private(set) var statedClientPortUnification: Bool?
     /// Whether members connect to each other with TLS.
     package var sslQuorum = false
     /// Whether the ports between members accept both TLS and plaintext.
@@ -65,6 +65,15 @@ package struct EncryptionConfiguration: Sendable, Hashable {
             case .metrics: metrics = newValue
             }
         }
+    }
+
+    /// Whether `clientPort` also accepts TLS.
+    ///
+    /// Deviation: Apache's default is false. Curator replaces its connect string with the client
+    /// addresses in the member lines, even if it uses TLS, and would then never reconnect.
+    package var clientPortUnification: Bool {
+        get { statedClientPortUnification ?? (secureClientPort >= 0) }
+        set { statedClientPortUnification = newValue }
     }
 
     package var isUsedByClients: Bool { secureClientPort >= 0 || clientPortUnification }

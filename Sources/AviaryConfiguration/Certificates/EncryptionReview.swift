@@ -122,10 +122,9 @@ package struct EncryptionReview: Sendable {
     private mutating func addPorts() {
         let encryption = configuration.encryption
         guard encryption.isUsedByClients else { return }
-        let isPlain = configuration.clientPort >= 0 && !encryption.clientPortUnification
         let address = configuration.clientPortAddress ?? "::"
         let isLocal = HostText.isLoopback(canonical: HostText.canonical(address))
-        if !isPlain {
+        if configuration.clientPort < 0 {
             if encryption.clients.clientAuth.lowercased() == "need" {
                 add(
                     .clients, .note,

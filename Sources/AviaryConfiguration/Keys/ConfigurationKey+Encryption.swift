@@ -31,7 +31,8 @@ extension ConfigurationKey {
             example: "10.0.0.5")
         ConfigurationKey(
             "client.portUnification", .boolean(\.encryption.clientPortUnification),
-            "Whether `clientPort` also accepts TLS.")
+            "Whether `clientPort` also accepts TLS. Unless it is set, only on the addresses of `secureClientPort`, and on loopback.",
+            default: "true with `secureClientPort`", note: "Apache's default is false.")
         ConfigurationKey(
             "sslQuorum", .boolean(\.encryption.sslQuorum),
             "Whether members connect to each other with TLS.")
@@ -52,7 +53,7 @@ extension ConfigurationKey {
             .number(
                 \.encryption.outstandingHandshakeLimit, in: Setting.naturalOrMinusOne,
                 of: "handshakes"),
-            "How many clients may be in a TLS handshake; more wait to be accepted. Below 1: no limit.",
+            "How many clients may be in a TLS handshake on each port; more wait. Below 1: no limit.",
             example: "256")
         ConfigurationKey(
             "client.certReload", .none("changed files are always reloaded", unless: "true"),

@@ -18,21 +18,24 @@ package struct BoundPorts: Sendable {
         addresses[port] = sockets.channels.map { RemoteAddress($0.localAddress) }
     }
 
+    /// Whether a caller that has connected to the address `local` could connect to this port too.
+    func isReached(_ port: Port, by remote: RemoteAddress, at local: RemoteAddress) -> Bool {
+        addresses[port, default: []].contains { remote.isLoopback || $0.covers(local) }
+    }
+
     /// Why no client port would take the connection of this caller; nil if one would.
     func obstacle(to caller: Caller, _ arrival: Caller.Arrival, _ settings: ServerConfiguration)
         -> String?
     {
-        let reached = [Port.plain, .secure].filter { port in
-            addresses[port, default: []].contains {
-                caller.remote.isLoopback || $0.covers(arrival.local)
-            }
+        let reached = [Port.plain, .secure].filter {
+            isReached($0, by: caller.remote, at: arrival.local)
         }
         if reached.isEmpty { return "No client port listens on \(arrival.local.host)." }
         let required = settings.security.requiredSchemes
         let logins = caller.identities.filter { required.contains($0.scheme) }
         let reliesOnCertificate = !logins.isEmpty && logins.allSatisfy { $0.scheme == "x509" }
         let isAdmitted = reached.contains { port in
-            let hasTLS = port == .secure || settings.encryption.clientPortUnification
+            let hasTLS = port == .secure || settings.encryption.statedClientPortUnification == true
             return hasTLS && arrival.hasClientCertificate
                 || !reliesOnCertificate && !settings.needsCertificate(on: port)
         }

@@ -59,7 +59,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private var hasHeldRead = false { didSet { meter?.setPaused(hasHeldRead) } }
     private var meter: SocketMeter?
     private var output = Output.sent
-    /// Nil on a port with TLS.
+    /// Nil unless the connection is known to use plaintext.
     private var sender: DirectSender?
     /// Whether the core was last told that the socket is unwritable.
     private var isBlocked = false
@@ -101,11 +101,17 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         // The channel caches the address on accept; the context would make another system call.
         let remote = RemoteAddress(context.channel.remoteAddress)
         id = driver.connect(self, from: remote, on: context.eventLoop)
-        if isPlain { driver.count { $0.addPlain(from: remote) } }
-        if isPlain { sender = DirectSender(context.channel) }
+        if isPlain { usePlaintext(on: context.channel) }
         guard let id else { return close() }
         meter = SocketMeter(context.channel, driver)
         meter?.connection = id
+    }
+
+    /// Call once it is certain that the connection does not use TLS.
+    func usePlaintext(on channel: any Channel) {
+        let remote = RemoteAddress(channel.remoteAddress)
+        driver.count { $0.addPlain(from: remote) }
+        sender = DirectSender(channel)
     }
 
     /// Handles the result of the TLS handshake. Nothing is read until the handshake completes.

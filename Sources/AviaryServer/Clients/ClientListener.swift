@@ -4,6 +4,7 @@ import AviarySockets
 import AviaryTLS
 import NIOCore
 import NIOPosix
+import Synchronization
 
 /// Sets up client connections on a port that is TLS, plaintext or both.
 struct ClientListener: Sendable {
@@ -17,6 +18,8 @@ struct ClientListener: Sendable {
     let driver: ServerDriver
     let words: FourLetterWords
     let encryption: Encryption
+    /// Whether TLS on `clientPort` is limited to callers that could reach `secureClientPort`.
+    private let followsSecurePort: Bool
     private let backlog: CInt
     private let buffers: [(loop: any EventLoop, buffers: ReadBuffers)]
 
@@ -30,6 +33,7 @@ struct ClientListener: Sendable {
         self.driver = driver
         self.words = words
         self.encryption = encryption
+        followsSecurePort = configuration.encryption.statedClientPortUnification == nil
         let wanted = configuration.clientPortListenBacklog
         backlog = CInt(wanted > 0 ? wanted : Self.defaultBacklog)
         buffers = driver.loops.all.map { ($0, ReadBuffers()) }
@@ -41,7 +45,8 @@ struct ClientListener: Sendable {
             .serverChannelOption(.backlog, value: backlog)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelInitializer { channel in
-                queue?.listen(on: channel)
+                // Pausing a port that also serves plaintext would hold up its health checks.
+                if case .required = encryption { queue?.listen(on: channel) }
                 return listenerKeptFromChildren(channel).flatMapThrowing {
                     try channel.pipeline.syncOperations.addHandler(
                         AcceptedChannelHandler { try prepare($0, queue) })
@@ -77,30 +82,62 @@ struct ClientListener: Sendable {
         guard let tls, let queue else {
             return try channel.pipeline.syncOperations.addHandler(client)
         }
-        let place = queue.enter(on: loop)
-        let isRequired = if case .required = encryption { true } else { false }
-        let first = FirstByte { byte, channel in
-            guard byte == FirstByte.ofTLS else {
-                place.leave()
-                if isRequired { return tls.refuse(byte, on: channel, driver) }
-                driver.count { $0.addPlain(from: RemoteAddress(channel.remoteAddress)) }
+
+        let first: FirstByte
+        if case .required = encryption {
+            let place = queue.enter(on: loop)
+            channel.closeFuture.whenComplete { _ in place.leave() }
+            first = FirstByte { byte, channel in
+                guard byte == FirstByte.ofTLS else {
+                    place.leave()
+                    return tls.refuse(byte, on: channel, driver)
+                }
+                try encrypt(channel, of: client, with: tls, own, place)
                 return true
             }
-            let ciphertext = CiphertextHandler(own)
-            let plaintext = PlaintextHandler(above: ciphertext)
-            try channel.pipeline.syncOperations.addHandlers(
-                [ciphertext, plaintext], position: .before(client))
-            try tls.context.accept(
-                channel, at: .before(plaintext), expecting: tls.expectation(of: channel),
-                within: tls.handshakeTime
-            ) { result in
-                place.leave()
-                tls.context.clientExpiries.note(result, on: channel)
-                client.secured(result.mapError(tls.explained), by: plaintext)
+        } else {
+            first = FirstByte { byte, channel in
+                guard byte == FirstByte.ofTLS, offersTLS(on: channel) else {
+                    client.usePlaintext(on: channel)
+                    return true
+                }
+                let gate = HandshakeGate()
+                try channel.pipeline.syncOperations.addHandler(gate, position: .before(client))
+                let waiting = NIOLoopBound(gate, eventLoop: loop)
+                let place = queue.enter(on: loop) { waiting.value.open() }
+                channel.closeFuture.whenComplete { _ in place.leave() }
+                try encrypt(channel, of: client, with: tls, own, place)
+                return true
             }
-            return true
         }
-        channel.closeFuture.whenComplete { _ in place.leave() }
         try channel.pipeline.syncOperations.addHandlers([first, client])
+    }
+
+    /// A site may have bound its secure port to a private network. A default must not let
+    /// certificates be used from any other.
+    private func offersTLS(on channel: any Channel) -> Bool {
+        guard followsSecurePort else { return true }
+        let remote = RemoteAddress(channel.remoteAddress)
+        let local = RemoteAddress(channel.localAddress)
+        return words.monitor.boundPorts.withLock { $0.isReached(.secure, by: remote, at: local) }
+    }
+
+    /// Adds TLS in front of the client's handler. Both ports use this, and so make the same demands.
+    private func encrypt(
+        _ channel: any Channel, of client: ClientConnectionHandler, with tls: ClientPortTLS,
+        _ buffers: ReadBuffers, _ place: HandshakeQueue.Place
+    ) throws {
+        let ciphertext = CiphertextHandler(buffers)
+        let plaintext = PlaintextHandler(above: ciphertext)
+        try channel.pipeline.syncOperations.addHandlers(
+            [ciphertext, plaintext], position: .before(client))
+        try tls.context.accept(
+            channel, at: .before(plaintext), expecting: tls.expectation(of: channel),
+            within: tls.handshakeTime
+        ) { result in
+            place.leave()
+            tls.context.clientExpiries.note(result, on: channel)
+            client.secured(result.mapError(tls.explained), by: plaintext)
+        }
     }
 }

@@ -24,8 +24,8 @@ struct ClientPortTLS: Sendable {
     /// Reads the files that the configuration names. Nil if clients do not use TLS.
     init?(_ configuration: ServerConfiguration, _ logger: Logger) throws(LaunchError) {
         guard configuration.encryption.isUsedByClients else { return nil }
-        let own = configuration.clientPort >= 0 && !configuration.encryption.clientPortUnification
-        plainEndpoint = own ? configuration.clientEndpoint(port: configuration.clientPort) : nil
+        let plainPort = configuration.clientPort
+        plainEndpoint = plainPort >= 0 ? configuration.clientEndpoint(port: plainPort) : nil
         handshakeLimit = configuration.encryption.outstandingHandshakeLimit
         handshakeTime = Self.handshakeTime
         checksAddress = configuration.encryption.clients.clientHostnameVerification

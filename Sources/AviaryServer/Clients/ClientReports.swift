@@ -33,7 +33,9 @@ struct ClientReports {
         var message = ended.end.message(to: ended.remote)
         if ended.end == .tls {
             message +=
-                secureClientPort.map { "; TLS is on port \($0)" }
+                secureClientPort.map {
+                    "; TLS is on port \($0), and here with client.portUnification=true"
+                }
                 ?? "; for a port with TLS set secureClientPort"
         }
         logger.log(level: level, "\(message)", metadata: metadata)

@@ -5,7 +5,7 @@ package import Zab
 package struct PortStatistics: Sendable {
     /// TLS handshakes of clients that are under way.
     var handshakes = 0
-    /// How often accepting was paused because of the handshake limit.
+    /// How often a port reached the handshake limit.
     var handshakePauses = 0
     /// TLS handshakes of clients that failed, on either side.
     var failedHandshakes = 0

@@ -134,6 +134,8 @@ class Serving(InitCase):
     def test_one_server_takes_clients_with_certificates_only(self):
         folder = self.init('--clients', 'app')
         configuration = folder / 'localhost' / 'zoo.cfg'
+        # Only then is TLS on the plain port a mistake.
+        configuration.write_text(configuration.read_text() + 'client.portUnification=false\n')
         self.serve(configuration)
         self.wait_until_serving(configuration)
         self.assertTrue((folder / 'localhost' / 'data' / 'version-2').is_dir())

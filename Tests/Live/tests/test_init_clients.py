@@ -128,6 +128,7 @@ class Mistakes(ServerCase):
         self.wait_for_log(f'127.0.0.1 speaks plain ZooKeeper to secureClientPort {self.port}; .*={NETTY}')
 
     def test_2_tls_on_the_plain_port(self):
+        self.configuration.write_text(self.configuration.read_text() + 'client.portUnification=false\n')
         self.start()
         self.refused(self.context(), port=self.plain_port(self.configuration))
         self.wait_for_log(f' looks like TLS, .*; TLS is on port {self.port}')

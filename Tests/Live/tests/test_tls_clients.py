@@ -248,12 +248,51 @@ class Stores(TLSCase):
 @only_aviary
 class Ports(TLSCase):
 
-    def test_one_port_for_both(self):
-        server = self.start('client.portUnification=true')
+    def test_the_plain_port_takes_tls_with_the_demands_of_the_secure_port(self):
+        server = self.start('ssl.enabledProtocols=TLSv1.3')
         self.assertEqual(server.client().identities(), ADDRESS_ONLY)
         self.assertEqual(server.identities(port=server.port), [*ADDRESS_ONLY, ALICE])
-        self.assertEqual(server.words('ruok'), 'imok')
-        self.assert_refused(server, 'client-otherca.pem', server.port)
+        for certificate in (None, 'client-otherca.pem', 'client-expired.pem', 'client-serverauth.pem'):
+            with self.subTest(certificate):
+                self.assert_refused(server, certificate, server.port)
+        self.assertRaises(OSError, server.connect, port=server.port, version=ssl.TLSVersion.TLSv1_2)
+
+    @staticmethod
+    def waits_after_the_start(server):
+        """The harness has tried the secure port, which reaches a limit of 1."""
+        return harness.wait_until(lambda: bulk.monitored(server, 'tls_handshake_exceeded'))
+
+    def test_slow_and_short_words_on_the_plain_port_take_no_place_of_a_handshake(self):
+        server = self.start('netty.server.outstandingHandshake.limit=1')
+        before = self.waits_after_the_start(server)
+        connections = [socket.create_connection(server.address, 10) for _ in range(5)]
+        for letter in b'ruok':
+            self.assertEqual(before, bulk.monitored(server, 'tls_handshake_exceeded'))
+            for connection in connections:
+                connection.sendall(bytes([letter]))
+        for connection in connections:
+            with connection:
+                connection.shutdown(socket.SHUT_WR)
+                self.assertEqual(b'imok', connection.makefile('rb').read())
+
+    def test_handshakes_on_the_plain_port_wait_their_turn_and_plaintext_does_not(self):
+        server = self.start('netty.server.outstandingHandshake.limit=1')
+        before = self.waits_after_the_start(server)
+
+        # Each keeps the only place for a second, so together they would hold up a word for longer than its limit.
+        stalled = [socket.create_connection(server.address, 10) for _ in range(40)]
+        for connection in stalled:
+            self.addCleanup(connection.close)
+            connection.sendall(b'\x16')
+        harness.wait_until(lambda: bulk.monitored(server, 'tls_handshake_exceeded') > before, what='that they wait')
+        self.assertEqual('imok', server.words('ruok'))
+        self.assertLessEqual(bulk.monitored(server, 'outstanding_tls_handshake'), 1)
+        self.assertEqual(server.client().identities(), ADDRESS_ONLY)
+
+        for connection in stalled[1:]:
+            connection.close()
+        self.assertIn(ALICE, server.identities(port=server.port))
+        harness.wait_until(lambda: bulk.monitored(server, 'outstanding_tls_handshake') == 0, what='that all is over')
 
     @only_aviary
     def test_what_ports_see_is_counted(self):
@@ -333,8 +372,8 @@ class Ports(TLSCase):
             server, f'{LOOPBACK} speaks plain ZooKeeper to secureClientPort {server.secure_port}; a Java '
             'client needs zookeeper.client.secure=true and zookeeper.clientCnxnSocket=')
 
-    def test_a_tls_client_on_the_plain_port(self):
-        server = self.start()
+    def test_a_tls_client_on_a_plain_port_without_unification(self):
+        server = self.start('client.portUnification=false')
         with self.assertRaises(OSError):
             server.connect(port=server.port)
         self.wait_for_log(server, f'looks like TLS, .*; TLS is on port {server.secure_port}')
