@@ -11,6 +11,14 @@ extension EnsembleConfiguration.Member {
             id: id, addresses: addresses, isObserver: isObserver, clientAddress: clientAddress,
             secureClientAddress: secureClientAddress)
     }
+
+    package func with(
+        clientAddress: EnsembleConfiguration.ClientAddress?
+    ) -> EnsembleConfiguration.Member {
+        EnsembleConfiguration.Member(
+            id: id, addresses: addresses, isObserver: isObserver, clientAddress: clientAddress,
+            secureClientAddress: secureClientAddress)
+    }
 }
 
 extension EnsembleConfiguration {

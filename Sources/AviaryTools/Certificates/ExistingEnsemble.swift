@@ -9,11 +9,11 @@ struct ExistingEnsemble {
     let names: ServerNames
     /// The absolute path of the directory that contains the file.
     let directory: String
+    let configuration: ServerConfiguration
 
     init(_ file: String) throws(UsageError) {
-        let configuration: ServerConfiguration
         do throws(ConfigurationError) {
-            (configuration, _) = try ForeignConfiguration.read(file)
+            configuration = try ForeignConfiguration.read(file).0
         } catch {
             throw UsageError(error.description)
         }

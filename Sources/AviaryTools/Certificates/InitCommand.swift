@@ -244,7 +244,8 @@ package struct InitCommand: AsyncParsableCommand {
         report.notes = existing.names.notes
         let texts = RestartTexts(
             ensemble: ensemble.name, place: report.layout.place, isMember: servers.count > 1,
-            securePort: servers[0].securePort)
+            securePort: servers[0].securePort, plainPort: existing.configuration.clientPort,
+            portMove: ClientPortMove(existing.configuration))
         var folder = NewFolder()
         folder.add(RestartTexts.file, texts.manual)
         try finish(&folder, &report)

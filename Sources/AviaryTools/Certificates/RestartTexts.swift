@@ -5,6 +5,9 @@ struct RestartTexts {
     let place: String
     let isMember: Bool
     let securePort: Int
+    let plainPort: Int
+    /// Nil if no member line names a client port.
+    let portMove: ClientPortMove?
 
     static let file = "RESTARTS.md"
 
@@ -23,11 +26,11 @@ struct RestartTexts {
         \(first)
         ```
 
-        Now clients can move to port \(securePort), each with its folder in `clients/`.
+        \(portMove?.text ?? "")Now clients can move to port \(securePort), each with its folder in `clients/`.
 
         \(isMember ? second : "")## Step \(isMember ? 3 : 2): turn plaintext off
 
-        When no client uses the old port any more (`ss -tn sport = :2181` lists them on each server):
+        When no client uses the old port any more (`ss -tn sport = :\(plainPort)` lists them on each server):
 
         ```properties
         \(last)

@@ -108,6 +108,23 @@ class Existing(InitCase):
             existing.write_text(existing.read_text() + block)
             self.findings('zoo.cfg', code=0)
 
+    def steps_for(self, *lines):
+        (self.folder / 'zoo.cfg').write_text('\n'.join(['dataDir=data', 'initLimit=10', 'syncLimit=5', *lines]))
+        self.ends(0, 'init', 'orders', '--for', 'zoo.cfg')
+        return (self.folder / 'orders' / 'RESTARTS.md').read_text()
+
+    def test_client_ports_leave_the_lines_with_their_hosts_before_clients_move(self):
+        steps = self.steps_for('server.1=127.0.0.1:2888:3888;127.0.0.1:2185', 'server.2=127.0.0.2:2888:3888;2186',
+                               'server.3=127.0.0.3:2888:3888:observer')
+        blocks = re.findall(r'```properties\n(.*?)```', steps.partition('Now clients can move')[0], re.DOTALL)
+        lines = ('server.1=127.0.0.1:2888:3888:participant\nserver.2=127.0.0.2:2888:3888:participant\n'
+                 'server.3=127.0.0.3:2888:3888:observer\n')
+        self.assertEqual(['clientPort=2185\nclientPortAddress=127.0.0.1\n', 'clientPort=2186\n', lines], blocks[1:])
+
+    def test_a_single_server_s_port_leaves_its_line_too(self):
+        steps = self.steps_for('server.1=localhost:2888:3888;2185', 'reconfigEnabled=true')
+        self.assertRegex(steps, r'(?s)clientPort=2185\n.*server.1=localhost:2888:3888:participant\n.*sport = :2185')
+
 
 class Renewing(InitCase):
 
