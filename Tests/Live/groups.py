@@ -12,7 +12,7 @@ GROUPS = {
         mixed_checker observers reconfig releases repair roundtrip short_campaigns slow_disks smoke
         torture_checkers torture_clients drain release_comparison seeds_campaign session_secrets""",
     "tls": """certificate_commands certificate_files chains exposure herds init init_clients lifecycle member_security
-        client_expiry tls_clients tls_records isolation""",
+        client_addresses client_expiry tls_clients tls_records isolation""",
     "kerberos": "kerberos kerberos_members login_files",
     "tools": """administrators audit aviary_cshell bench changes command_line configurations continuous_backup
         crash_reports backup_service doctor doctor_healthy emergencies first_commands jobs shell_values
@@ -56,6 +56,7 @@ NOT_IN_CI = """administrators.Rebinding administrators.Sites.test_image administ
     memory_shortage.Shortage.test_a_standby_* memory_shortage.Shortage.test_uploaders_pay_*
     memory_shortage.Shortage.test_connections_that_* disk.FullDisk.test_room_is_made_*
     disk.FullDisk.test_nothing_goes_early_* disk.FullDisk.test_a_failed_snapshot_* site release_comparison.Sites
+    client_addresses.MoveToTLS client_addresses.WithoutTLS
     midonet_vtep isolation.Control isolation.Ensembles isolation.Inheritance isolation_tools
     session_secrets.Configuration session_secrets.RollingRestarts"""
 

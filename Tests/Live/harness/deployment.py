@@ -76,6 +76,8 @@ class Host(harness.Server):
         lines = [f"dataDir={self.data}", f"dataLogDir={self.logs}", "tickTime=2000", "initLimit=10", "syncLimit=5",
                  "preAllocSize=64", "admin.enableServer=false", "4lw.commands.whitelist=*",
                  harness.options.loops_setting()]
+        if ";" not in self.line:
+            lines.append(f"clientPort={self.port}")
         self.configuration.write_text("\n".join([*lines, *(each.line for each in members), *settings, ""]))
 
     def run_apache(self, *flags):
@@ -213,6 +215,11 @@ class DeploymentCase(unittest.TestCase):
     def write_to_all(self) -> set[str]:
         """Creates a node through each member. A single write only needs a quorum, and may leave a member empty."""
         return {name for host in self.hosts for name in host.write_to_log()}
+
+    def hide_client_ports(self):
+        """Call before `deploy`. With these lines, as from `init`, Curator stays at the member that it was given."""
+        for host in self.hosts:
+            host.line = host.line.removesuffix(";2181")
 
     def new_leader(self, *hosts):
         return wait(lambda: next((host for host in hosts if host.mode() == "leader"), None), "a new leader")

@@ -41,9 +41,7 @@ public final class CuratorApplication {
     private static void run(String[] arguments) throws Exception {
         node = "/" + arguments[1];
         value = arguments[2].getBytes(StandardCharsets.UTF_8);
-        // On loopback the members' lines name their plaintext ports, to which the tracker would switch.
-        client = CuratorFrameworkFactory.builder().connectString(arguments[0]).ensembleTracker(false)
-                .retryPolicy(RETRY).build();
+        client = CuratorFrameworkFactory.newClient(arguments[0], RETRY);
         AtomicInteger disconnects = new AtomicInteger();
         client.getConnectionStateListenable().addListener((unused, state) -> {
             if (!state.isConnected()) disconnects.incrementAndGet();

@@ -12,7 +12,7 @@ public class CuratorHolder {
         while (input.hasNext()) {
             String host = input.next();
             String path = input.next();
-            CuratorFramework client = CuratorFrameworkFactory.builder().connectString(host).ensembleTracker(false)
+            CuratorFramework client = CuratorFrameworkFactory.builder().connectString(host)
                     .sessionTimeoutMs(input.nextInt()).retryPolicy(new RetryOneTime(100)).build();
             CountDownLatch withdrawn = new CountDownLatch(1);
             client.start();

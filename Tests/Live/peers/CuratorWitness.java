@@ -11,7 +11,8 @@ import org.apache.zookeeper.Watcher;
 /** HOST PATH: reports what a client notices of a failover; see harness/witnesses.py. */
 public class CuratorWitness {
     public static void main(String[] arguments) throws Exception {
-        CuratorFramework client = CuratorFrameworkFactory.builder().connectString(arguments[0]).ensembleTracker(false)
+        // Retries would hide the failed calls that it reports.
+        CuratorFramework client = CuratorFrameworkFactory.builder().connectString(arguments[0])
                 .sessionTimeoutMs(30_000).retryPolicy(new RetryNTimes(0, 0)).build();
         client.start();
         client.blockUntilConnected();

@@ -11,9 +11,8 @@ import org.apache.zookeeper.ZooKeeper;
 /** HOSTS: runs the lines that writer.py takes. */
 public class CuratorWriter {
     public static void main(String[] arguments) throws Exception {
-        // The tracker would move the client to the plaintext ports in the members' lines.
-        CuratorFramework client = CuratorFrameworkFactory.builder().connectString(arguments[0]).ensembleTracker(false)
-                .retryPolicy(new RetryNTimes(0, 0)).build();
+        // Retries would hide the failed calls that it reports.
+        CuratorFramework client = CuratorFrameworkFactory.newClient(arguments[0], new RetryNTimes(0, 0));
         client.start();
         client.blockUntilConnected();
         for (Scanner input = new Scanner(System.in); input.hasNextLine();) {

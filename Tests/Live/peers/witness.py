@@ -27,6 +27,7 @@ def disconnected() -> None:
 
 class Kazoo:
     def __init__(self, host: str, lock: str) -> None:
+        # The test chooses the member, and times the servers: by default kazoo's own pauses double after each attempt.
         self.client = KazooClient(host, SESSION_SECONDS, use_ssl=True, ca="ca.pem", certfile="admin.pem",
                                   keyfile="admin.pem", randomize_hosts=False,
                                   connection_retry={"max_tries": -1, "max_delay": 0.5})
@@ -54,6 +55,7 @@ class CClient:
 
     def __init__(self, host: str, lock: str) -> None:
         self.library = ctypes.CDLL("libzookeeper_mt.so.2")
+        # The test chooses the member.
         self.library.zoo_deterministic_conn_order(1)
         self.library.zookeeper_init.restype = ctypes.c_void_p
         signature = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_int, ctypes.c_int, ctypes.c_char_p)

@@ -23,6 +23,7 @@ CAMPAIGN = {"kill": 100, "pause": 30, "blackout": 30, "transfer": 30}
 class WitnessCase(FailoverCase):
     def disturbed_by(self, faults):
         """Runs the faults, and returns what the clients of surviving members noticed."""
+        self.hide_client_ports()
         self.deploy()[0].client().create("/beacon")
         self.witnesses = []
         for host in self.hosts:

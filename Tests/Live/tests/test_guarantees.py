@@ -54,6 +54,7 @@ class PartitionCase(DeploymentCase):
         return process
 
     def partition_repeatedly(self, tick):
+        self.hide_client_ports()
         self.deploy(f"tickTime={tick}", "maxSessionTimeout=40000")
         self.curator = self.spawn(*JAVA, *peers.java_class("CuratorHolder", CURATOR_JARS))
         for number in range(FIRST_PARTITION, FIRST_PARTITION + PARTITIONS):
