@@ -126,6 +126,10 @@ class ThreePods(Faults, variants.Plain):
                                  maxClientCnxns=70)
         self.assertRegex(log, r"(?s)refuses connections.*giving up: .*which the quorum needs")
 
+    def test_a_healthy_ensemble_is_approved_at_the_first_look(self):
+        self.install()
+        self.assertEqual("", self.run_hook("prepare", "complete", maxClientCnxns=70))
+
     def test_a_hook_waits_for_the_reports_that_have_the_settings_between_members(self):
         def reports(hook):
             return f"from {hook.address} ipproto tcp dport 9141"
@@ -190,6 +194,10 @@ class Takeover(Faults, variants.Plain):
         self.afflict(2, self.cut_off)
         self.upgrade("--no-hooks")
         self.assert_rollout_stops_at_the_new_pod(NO_ANSWER)
+
+    def test_healthy_pods_without_reports_are_approved_at_the_first_look(self):
+        self.install_apache(3)
+        self.assertEqual("", self.run_hook("prepare", "complete"))
 
     def test_broken_pods_are_taken_over_behind_the_policy_of_bitnamis_chart(self):
         def close_other_ports(pod):
