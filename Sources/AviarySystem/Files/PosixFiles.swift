@@ -12,12 +12,14 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
     /// The files that are open for writing.
     private var written: [String: WrittenFile] = [:]
 
-    /// The mode of a new directory for a server's data, which has every node regardless of its ACL. The
-    /// group keeps its access, for a sidecar.
-    package static let dataDirectoryMode: UInt32 = 0o750
+    /// The mode of a new `version-2`, which has every node regardless of its ACL. The group keeps its
+    /// access, for a sidecar.
+    private static let versionDirectoryMode: UInt32 = 0o750
+    /// The mode of a new `dataDir` or `dataLogDir`. Other users can reach `myid`, which `config check` reads.
+    package static let dataDirectoryMode: UInt32 = 0o751
 
     /// Creates the directory and its parents if they are missing. A `version-2`, also under its temporary
-    /// name, and the directory around it get `dataDirectoryMode`.
+    /// name, and the directory around it get the modes above.
     package init(directory: String) throws(StorageError) {
         self.directory = try Self.usableDirectory(directory)
     }
@@ -240,7 +242,8 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
         let parts = directory.split(separator: "/")
         let holdsData = parts.last?.hasPrefix(Recovery.versionDirectory) == true
         for (index, part) in parts.enumerated() {
-            let mode = holdsData && index >= parts.count - 2 ? dataDirectoryMode : 0o777
+            let dataMode = index == parts.count - 1 ? versionDirectoryMode : dataDirectoryMode
+            let mode = holdsData && index >= parts.count - 2 ? dataMode : 0o777
             let parent = made.isEmpty ? "." : made
             made += made.isEmpty || made.hasSuffix("/") ? "\(part)" : "/\(part)"
             if unsafe mkdir(made, mode) == 0 {

@@ -146,8 +146,9 @@ class Exposure(unittest.TestCase):
         server.start().client().create("/app")
         for words in (("backup", server.configuration, backup), ("restore", backup, restored), ("init", site)):
             self.assertEqual(0, aviary(*words).returncode)
-        new = (logs, restored, site / "localhost/data", *(path / "version-2" for path in (server.data, logs, restored)))
-        self.assertEqual({0o750}, {path.stat().st_mode & 0o777 for path in new})
+        self.assertEqual({0o751}, {path.stat().st_mode & 0o777 for path in (logs, restored, site / "localhost/data")})
+        for path in (server.data, logs, restored):
+            self.assertEqual(0o750, (path / "version-2").stat().st_mode & 0o777)
         self.assertEqual({0o700, 0o600}, {path.stat().st_mode & 0o777 for path in (backup, *backup.rglob("*"))})
 
     def test_an_existing_data_directory_keeps_its_mode(self):
