@@ -42,32 +42,19 @@ struct ConsoleWriting: Sendable {
 
         var path: Path? { body.path.map { Path($0) } }
         var data: [UInt8]? { body.data.flatMap { Base64.decode($0) } }
-
-        /// Parses one entry per line, as in `world:anyone:r`; nil if the list is empty or
-        /// malformed.
-        var acl: [ACL]? {
-            var hasInvalidEntry = false
-            let lines = (body.acl ?? "").split(whereSeparator: \.isNewline)
-            let list = lines.compactMap { line in
-                ACLText.entry(line) { _ in hasInvalidEntry = true }
-            }
-            return hasInvalidEntry || list.isEmpty ? nil : list
-        }
     }
-
-    private static let wrongACL = AdminResponse.error(
-        "Enter one ACL entry per line, as in world:anyone:r or auth::cdrwa.", .badRequest)
 
     // MARK: Nodes
 
     func create(_ request: Request) -> AdminResponse? {
         guard let path = request.path, let data = request.data else { return nil }
-        guard let acl = request.acl else { return Self.wrongACL }
         let persistent: Int32 = 0
-        let record = CreateRequest(
-            path: path, data: data, acl: acl, flags: persistent, ttlMilliseconds: nil)
         let noParent = path.parent.map { "The parent \($0.shown) does not exist. Create it first." }
-        return write(.create, record, request.principal, noNodeSentence: noParent)
+        return withACL(of: request) { acl in
+            let record = CreateRequest(
+                path: path, data: data, acl: acl, flags: persistent, ttlMilliseconds: nil)
+            return write(.create, record, request.principal, noNodeSentence: noParent)
+        }
     }
 
     func setData(_ request: Request) -> AdminResponse? {
@@ -81,9 +68,17 @@ struct ConsoleWriting: Sendable {
 
     func setACL(_ request: Request) -> AdminResponse? {
         guard let path = request.path, let version = request.body.version else { return nil }
-        guard let acl = request.acl else { return Self.wrongACL }
-        return write(
-            .setACL, SetACLRequest(path: path, acl: acl, version: version), request.principal)
+        return withACL(of: request) { acl in
+            write(.setACL, SetACLRequest(path: path, acl: acl, version: version), request.principal)
+        }
+    }
+
+    private func withACL(of request: Request, _ answer: ([ACL]) -> AdminResponse) -> AdminResponse {
+        do {
+            return answer(try ACLText.list(lines: request.body.acl ?? ""))
+        } catch {
+            return .error("The ACL is refused: \(error.reason).", .badRequest)
+        }
     }
 
     /// - Parameter noNodeSentence: replaces the usual one, if the missing node is not the request's own.

@@ -76,9 +76,7 @@ struct ExactExport {
         for ((path, stat), reply) in zip(batch, replies) {
             let (node, acl) = (try await reply.0.value, try await reply.1.value.acl)
             guard node.stat == stat else { throw changed(path) }
-            if acl.contains(where: {
-                $0.identity.scheme == "digest" && $0.identity.id.description.hasSuffix(":x")
-            }) {
+            if acl.contains(where: \.isMasked) {
                 throw UsageError(
                     "the ACL of \(path.shown) is hidden; log in as a user with all permissions")
             }

@@ -67,11 +67,9 @@ extension ExactNode {
             }
         (path, total) = (Path(line.path), line.nodes)
         data = line.base64.flatMap { Base64.decode($0) }
-        var isValid = true
-        acl = line.acl.filter { $0.count == 3 }.compactMap {
-            ACLText.entry("\($0[1]):\($0[2]):\($0[0])") { _ in isValid = false }
-        }
-        guard isValid, numbers.count == 4, path.isValid, !acl.isEmpty, acl.count == line.acl.count,
+        guard let acl = try? ACLText.list(exported: line.acl) else { return nil }
+        self.acl = acl
+        guard numbers.count == 4, path.isValid,
             line.stat.counter >= 0,
             data?.count ?? 0 == line.stat.dataLength,
             line.data == nil || line.data.map({ Array($0.utf8) }) == data

@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryText
 import AviaryWire
 import Zab
 
@@ -73,7 +74,12 @@ extension ZooKeeper {
     /// - Returns: false if this client may not write it.
     func putBelowMembers(_ path: Path, _ bytes: [UInt8]) async throws(ClientError) -> Bool {
         do throws(ClientError) {
-            try await put(path, bytes, acl: try await getACL("/zookeeper/config").acl)
+            // A masked entry may be this login's own, and its copy would match nobody.
+            let acl = try await getACL("/zookeeper/config").acl
+            let needsOwnEntry =
+                acl.contains(where: \.isMasked) && !configuration.credentials.isEmpty
+            let usable = acl.filter { !$0.isMasked } + (needsOwnEntry ? ACL.creatorOnly : [])
+            try await put(path, bytes, acl: usable)
             return true
         } catch {
             guard error.refusal == .noAuth else { throw error }
@@ -92,7 +98,7 @@ extension ZooKeeper {
             try await setData(path, bytes)
         } catch {
             // Recreate the node if it is not writable: its ACL may predate a password change, or
-            // contain a masked digest.
+            // name another login.
             guard error.refusal == .noAuth else { throw error }
             try await delete(path)
             try await create(path, bytes, acl: acl)

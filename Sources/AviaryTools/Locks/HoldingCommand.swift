@@ -127,9 +127,7 @@ struct HoldingRun: Sendable {
                 }
                 // Without the admin permission the digests are masked, so the caller's own
                 // identities replace them.
-                let usable = acl.filter {
-                    $0.identity.scheme != "digest" || !"\($0.identity.id)".hasSuffix(":x")
-                }
+                let usable = acl.filter { !$0.isMasked }
                 return usable == ACL.openToAll ? usable : usable + ACL.creatorOnly
             } catch {
                 if error.refusal == .noAuth { return ACL.creatorOnly }

@@ -267,6 +267,16 @@ class ByHTTP(unittest.TestCase):
         self.assertEqual(413, self.send('login', {'user': 'x' * (20 << 10)})[0])
         self.assertEqual(403, self.send('close', {'session': '0x1'}, cookie)[0])
 
+    def test_an_acl_that_would_be_stored_differently_is_refused(self):
+        self.start()
+        cookie = self.log_in(BOB)
+        for acl in ('world:anyone:add', 'digest:bob:x:cdrwa', 'auth::cdrwa,world:anyone:r', 'auth::cdrwa ip:::1:r'):
+            for call, values in (('create', {'path': '/a', 'data': ''}), ('acl', {'path': '/', 'version': 0})):
+                with self.subTest(f'{call} {acl}'):
+                    self.assertEqual(400, self.send(call, {**values, 'acl': acl}, cookie)[0])
+        acl = 'auth::cdrwa\r\ndigest:Doe, Jo:hash:r\r\n'
+        self.assertEqual(200, self.send('create', {'path': '/a', 'data': '', 'acl': acl}, cookie)[0])
+
     def test_a_console_can_be_for_reading_only(self):
         self.start('console.readOnly=true')
         _, account, cookie = self.send('login', BOB)

@@ -109,7 +109,9 @@ class Move(ToolCase):
         source = self.source()
         lines = (self.folder / "seed").read_text().splitlines()
         of_shell = self.ends(0, "shell", "-q", "--server", source.hosts, "export", "/").splitlines()
-        for wrong in ([], lines[:-1], lines[1:], [*lines[:-1], lines[1]], [*lines[:-1], lines[-1][:-9]], of_shell):
+        masked = json.dumps(json.loads(lines[-1]) | {"acl": [["cdrwa", "digest", "app:x"]]})
+        for wrong in ([], lines[:-1], lines[1:], [*lines[:-1], lines[1]], [*lines[:-1], lines[-1][:-9]], of_shell,
+                      [*lines[:-1], masked]):
             (self.folder / "wrong").write_text("\n".join(wrong))
             self.ends(1, "migrate", "import", "wrong", "new")
             self.assertFalse((self.folder / "new").exists())

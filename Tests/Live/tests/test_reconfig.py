@@ -2,7 +2,9 @@
 
 By default a part of it; all of it with AVIARY_ENSEMBLES=full.
 """
+import base64
 import concurrent.futures
+import hashlib
 import json
 import os
 import random
@@ -112,6 +114,16 @@ class Reconfigured(unittest.TestCase):
         status, text = ensemble.command('remove', 1, login='new:secret')
         self.assertEqual(0, status, text)
         self.assertIn('nothing to do', ensemble.command('remove', 1, login='new:secret')[1])
+
+    def test_a_login_without_the_admin_permission_can_read_its_record(self):
+        ensemble = self.start([AVIARY] * 3)
+        shell = [harness.BIN / 'aviary', 'shell', '-q', '-server', ensemble[2].hosts]
+        digest = base64.b64encode(hashlib.sha1(b'ops:secret').digest()).decode()
+        subprocess.run([*shell, '--auth', f'digest:{harness.SUPER_USER}', 'setAcl', '/zookeeper/config',
+                        f'digest:ops:{digest}:cdrw'], check=True, timeout=60)
+        status, text = ensemble.command('remove', 1, login='ops:secret')
+        self.assertEqual(0, status, text)
+        self.assertIn('nothing to do', ensemble.command('remove', 1, login='ops:secret')[1])
 
     def test_of_two_simultaneous_changes_the_loser_leaves_no_trace(self):
         ensemble = self.start([AVIARY] * 3, [AVIARY] * 2)

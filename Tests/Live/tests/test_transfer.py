@@ -51,6 +51,45 @@ class Base64Format(TransferCase):
         self.assertEqual('test\n', self.shell('get', self.path + '-copy').stdout)
 
 
+class ACLs(TransferCase):
+
+    def write(self, acl, key='acl'):
+        lines = ({'path': '/', 'data': ''}, {'path': '/a', 'data': '', key: acl})
+        self.file.write_text(''.join(json.dumps(line) + '\n' for line in lines))
+
+    def assert_refused(self, reason):
+        self.assertRegex(self.shell('import', self.path, self.file, code=1).stderr, f'line 2.*{reason}')
+        self.shell('stat', self.path, code=1)
+
+    def test_permissions_that_are_not_a_set_of_letters_are_refused_before_the_first_write(self):
+        for word in ('read', 'add', 'R', '31'):
+            self.write([[word, 'world', 'anyone']])
+            self.assert_refused(f'"{word}" is not a set of permissions')
+
+    def test_a_misspelled_key_does_not_open_the_node(self):
+        self.write([['r', 'world', 'anyone']], key='acls')
+        self.assert_refused('must be written "acl"')
+
+    def test_letters_in_any_order_or_none_are_imported(self):
+        self.write([['awrdc', 'world', 'anyone'], ['', 'ip', '::1'], ['r', 'digest', 'x:hash']])
+        self.shell('import', self.path, self.file)
+        self.assertEqual([['cdrwa', 'world', 'anyone'], ['', 'ip', '::1'], ['r', 'digest', 'x:hash']],
+                         json.loads(self.shell('export', self.path + '/a').stdout)['acl'])
+
+    def test_an_export_without_password_hashes_warns_and_cannot_lock_the_owner_out(self):
+        owner = ('--auth', 'digest:app:secret')
+        self.shell(*owner, 'create', self.path, 'value', 'auth::cdrwa,world:anyone:r')
+
+        self.assertIn('lacks the password hashes of 1 ACL', self.shell('export', self.path, self.file).stderr)
+        for words in (('import', self.path + '-copy'), ('import', '--overwrite', self.path)):
+            self.assertRegex(self.shell(*owner, *words, self.file, code=1).stderr, 'line 1.*digest:app:x')
+
+        self.assertNotIn('warning', self.shell(*owner, 'export', self.path, self.file).stderr)
+        self.shell('import', self.path + '-copy', self.file)
+        for path in (self.path, self.path + '-copy'):
+            self.shell(*owner, 'set', path, 'written')
+
+
 class Counts(TransferCase):
 
     def make_queue(self, count, taken):

@@ -24,7 +24,7 @@ extension Command {
     ) { shell, invocation async throws(ShellError) in
         let path = try invocation.path(0)
         let version = try invocation.version()
-        let acl = ACLText.parse(invocation[1]) { shell.console.error($0) }
+        let acl = ACLText.parseLikeZkCli(invocation[1]) { shell.console.error($0) }
         if acl.isEmpty { throw ShellError("Acl is not valid : null") }
         if invocation.has("R") {
             try await shell.setAll(path, acl, version)

@@ -31,7 +31,7 @@ extension Command {
         if hasFile && invocation.arguments.count > 2 { throw dataGivenTwice }
         var acl = ACL.openToAll
         if let text = invocation.argument(hasFile ? 1 : 2) {
-            acl = ACLText.parse(text) { shell.console.error($0) }
+            acl = ACLText.parseLikeZkCli(text) { shell.console.error($0) }
             if acl.isEmpty { throw invalidACL(nil, shell) }
         }
         let contents = try await DataFile.read(for: invocation, in: shell)

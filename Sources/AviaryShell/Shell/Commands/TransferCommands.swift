@@ -15,6 +15,13 @@ extension Command {
     ) { shell, invocation async throws(ShellError) in
         let top = try invocation.path(0)
         let records = try await ExportedNode.read(shell, top)
+        let maskedCount = records.count { $0.acl.contains(where: \.isMasked) }
+        if maskedCount > 0 {
+            shell.console.error(
+                "warning: the export lacks the password hashes of \(Words.count(maskedCount, "ACL")), "
+                    + "so 'import' will refuse it; log in as a user with the ADMIN permission")
+        }
+
         let writer = records.flatMap { $0.json(inBase64: invocation.has("base64")) }
         guard let file = invocation.argument(1) else {
             if !writer.isEmpty { shell.console.line(Array(writer.dropLast())) }

@@ -143,12 +143,13 @@ private struct Members: Decodable {
         hasOldKeys = !all.contains(.base64) && all.contains(.kind) && all.contains(.acl)
     }
 
-    /// Rejects known keys with the wrong capitalization. Unknown keys are ignored, but ignoring
+    /// Rejects known keys in other capitals, with spaces, or in the plural. Unknown keys are ignored, but ignoring
     /// "ACL" would create a node that is open to everyone.
     private static func checkSpelling(of keys: [AnyKey]) throws(ShellError) {
         for written in keys.map(\.stringValue).sorted() {
+            let plain = written.lowercased().filter { !$0.isWhitespace }
             let meant = Key.allCases.map(\.stringValue).first {
-                $0.lowercased() == written.lowercased()
+                [$0.lowercased(), $0.lowercased() + "s"].contains(plain)
             }
             if let meant, meant != written {
                 throw ShellError("\"\(written)\" must be written \"\(meant)\"")
@@ -164,11 +165,11 @@ private struct Members: Decodable {
     }
 
     private static func acl(_ entries: [[String]]) throws(ShellError) -> [ACL] {
-        let acl = entries.filter { $0.count == 3 }.compactMap {
-            ACLText.entry("\($0[1]):\($0[2]):\($0[0])") { _ in }
+        do {
+            return try ACLText.list(exported: entries)
+        } catch {
+            throw ShellError("\"acl\" is refused: \(error.reason)")
         }
-        if !acl.isEmpty && acl.count == entries.count { return acl }
-        throw ShellError("\"acl\" is not a list such as [[\"cdrwa\",\"world\",\"anyone\"]]")
     }
 
     func bytes(isBase64: Bool) throws(ShellError) -> [UInt8]? {
