@@ -1,6 +1,6 @@
 public import AviaryClient
 
-/// A distributed mutex that interoperates with Java and Python clients. It is granted in request
+/// A distributed mutex that also excludes Curator's `InterProcessMutex`. It is granted in request
 /// order.
 ///
 /// ```swift

@@ -10,8 +10,7 @@ package struct LockCommand: AsyncParsableCommand {
         discussion: """
             Waits for the lock, runs the command, and releases the lock when the command and all \
             processes that it started have ended. Signals are forwarded to all of them. The \
-            lock excludes this command, AviaryRecipes in Swift, Curator in Java, and with --layout \
-            both or kazoo also kazoo in Python.
+            lock excludes this command, AviaryRecipes in Swift, Curator in Java and kazoo in Python.
 
             If the lock is lost, the command and all processes that it started get SIGTERM, and \
             soon after SIGKILL, before another client can hold the lock. The command finds in its \
@@ -58,7 +57,7 @@ package struct LockCommand: AsyncParsableCommand {
     var write = false
 
     @Option(help: "Whose clients the lock excludes.")
-    var layout = Layout.curator
+    var layout = Layout.both
 
     @Argument(help: "The lock's path, which is created if necessary.")
     var path: String

@@ -86,7 +86,7 @@ class Failures(LockCase):
         watcher = self.server.client(limit=60, ping_seconds=1)
         self.addCleanup(watcher.abandon)
         children = watcher.call(rawclient.GET_CHILDREN2, rawclient.watch_record(self.path)).body
-        self.assertEqual(children.unpack('>i'), 1)
+        self.assertEqual(children.unpack('>i'), 2)
         node = f'{self.path}/{children.text()}'
         self.assertEqual(watcher.call(rawclient.EXISTS, rawclient.watch_record(node, True)).error, rawclient.OK)
         second = self.writer()
@@ -190,6 +190,25 @@ class Commands(LockCase):
         self.assertEqual(self.run_aviary('--timeout', '0', self.path, '--', 'true')[0], 124)
         reader.communicate('\n', timeout=20)
         self.assertEqual(self.run_aviary('--write', '--timeout', '0', self.path, '--', 'true')[0], 0)
+
+    @needs_kazoo
+    def test_every_mode_excludes_kazoo_by_default(self):
+        from kazoo.client import KazooClient
+        client = KazooClient(self.hosts)
+        client.start()
+        self.addCleanup(client.close)
+        self.addCleanup(client.stop)
+
+        def is_granted(lock):
+            return lock.acquire(blocking=False) and lock.release()
+
+        for mode, expected in (((), [False, False]), (('--write',), [False, False]), (('--read',), [True, False])):
+            holder = self.holder(*mode, self.path)
+            granted = [is_granted(kind(self.path)) for kind in (client.ReadLock, client.WriteLock)]
+            self.assertEqual(expected, granted, mode)
+            holder.communicate('\n', timeout=20)
+            with client.Lock(self.path):
+                self.assertEqual(self.run_aviary(*mode, '--timeout', '0', self.path, '--', 'true')[0], 124)
 
     def test_an_operator_breaks_a_lock_and_all_that_the_command_started_ends(self):
         # It outlives SIGTERM, and is killed before it has run for another session timeout.
