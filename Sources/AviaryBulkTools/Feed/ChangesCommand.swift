@@ -16,7 +16,7 @@ struct ChangesCommand: AsyncParsableCommand {
             another, so name them all in --server.
 
             The cursor file is written after the lines that it covers, so a restart may repeat \
-            lines, but never skips one. Keep one file for each path.
+            lines, but never skips one. It records the path, and is refused for another.
 
             The caller must be an administrator, or have a grant for the path in zoo.cfg.
 
@@ -57,9 +57,11 @@ struct ChangesCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let follower = try FeedFollower(connection, FeedQuery(path: top.path.description))
+        let query = FeedQuery(path: top.path.description)
+        let follower = try FeedFollower(connection, query)
         do {
-            let printer = try Printer(after: try cursor(), file: cursorFile, stopsWhenCurrent: once)
+            let printer = try Printer(
+                query, after: try cursor(), file: cursorFile, stopsWhenCurrent: once)
             try await follower.follow(printer, patience: connection.servers.sessionTimeout.duration)
         } catch let error as FeedError {
             Output().write(error.line)
@@ -74,16 +76,17 @@ struct ChangesCommand: AsyncParsableCommand {
     }
 
     private func cursor() throws -> FeedCursor? {
+        let path = top.path.description
         guard let cursorFile, let text = try FileText.read(cursorFile) else {
-            return try FeedQuery(after: after).cursor()
+            return try FeedQuery(path: path, after: after).cursor()
         }
         let words = text.split(whereSeparator: \.isWhitespace)
-        guard words.count == 1, let cursor = FeedCursor(words[0]) else {
+        guard words.count == 1, FeedCursor(words[0].prefix(while: { $0 != "@" })) != nil else {
             throw FeedError(
                 .malformed,
                 "\(cursorFile) does not hold a cursor; delete it to start again with the tree")
         }
-        return cursor
+        return try FeedQuery(path: path, after: String(words[0])).cursor()
     }
 
     private final class Printer: FeedConsumer {
@@ -91,6 +94,7 @@ struct ChangesCommand: AsyncParsableCommand {
         private static let saveInterval = Duration.milliseconds(200)
 
         private(set) var cursor: FeedCursor?
+        private let query: FeedQuery
         /// The cursor file's directory, and its name there.
         private var files: PosixFiles?
         private let fileName: String
@@ -101,7 +105,10 @@ struct ChangesCommand: AsyncParsableCommand {
         private var saved: (cursor: FeedCursor?, at: ContinuousClock.Instant)
         private var hasHadProblem = false
 
-        init(after cursor: FeedCursor?, file: String?, stopsWhenCurrent: Bool) throws {
+        init(_ query: FeedQuery, after cursor: FeedCursor?, file: String?, stopsWhenCurrent: Bool)
+            throws
+        {
+            self.query = query
             self.cursor = cursor
             fileName = String(file?.split(separator: "/").last ?? "")
             if let file { files = try PosixFiles(reading: file.dropLast(fileName.count) + ".") }
@@ -132,7 +139,7 @@ struct ChangesCommand: AsyncParsableCommand {
             guard let cursor, cursor != saved.cursor,
                 hasEnded || saved.at + Self.saveInterval <= .now
             else { return }
-            try files?.replace(fileName, with: "\(cursor)\n")
+            try files?.replace(fileName, with: query.record(cursor) + "\n")
             saved = (cursor, .now)
         }
 

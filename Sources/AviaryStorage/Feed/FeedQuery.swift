@@ -1,3 +1,4 @@
+import AviaryText
 import AviaryWire
 
 /// A reader's request, as the arguments of the word `feed`.
@@ -24,14 +25,30 @@ package struct FeedQuery: Codable, Sendable {
         return backup == true ? .backup : .changes(top)
     }
 
+    /// Reads `after`, which is a cursor alone, or one that `record` has bound to a path.
     package func cursor() throws(FeedError) -> FeedCursor? {
         guard let after else { return nil }
-        guard let cursor = FeedCursor(after) else {
+        let text = after.prefix { $0 != "@" }
+        guard let cursor = FeedCursor(text) else {
             throw FeedError(
                 .malformed,
                 "the cursor is malformed; pass the field cursor of an earlier line unchanged, or none"
             )
         }
+
+        // The reader of another path has never seen this path's nodes, and would not get them now.
+        guard text == after || after == record(cursor) else {
+            throw FeedError(
+                .malformed,
+                "the cursor was saved for another path than \(Path(path ?? "/").shown); "
+                    + "keep one cursor file for each path")
+        }
         return cursor
+    }
+
+    /// The cursor with this query's path, for a cursor file. The path is in hexadecimal, so that
+    /// the file's text can be pasted into a URL.
+    package func record(_ cursor: FeedCursor) -> String {
+        "\(cursor)@\(Hexadecimal.encode((path ?? "/").utf8))"
     }
 }

@@ -103,6 +103,24 @@ class Refusals(FeedCase):
         (self.folder / "cursor").write_bytes(f"\ufeff {cursor}\r\n".encode())
         self.changes(server, "/", "--cursor-file", "cursor")
 
+    def test_a_cursor_file_serves_only_its_own_path(self):
+        server = self.standalone()
+        file, path = self.folder / "cursor", "/a b&é"
+        bare = self.changes(server, path, "--cursor-file", file)[-1]["cursor"]
+        saved = file.read_text().strip()
+
+        for position in (("--cursor-file", file), ("--after", saved)):
+            self.assertIn("another path", str(self.changes(server, "/b", *position, code=2)))
+            self.assertEqual("progress", self.changes(server, path, *position)[0]["type"])
+        self.assertEqual((400, "malformed"), self.refusal(path="/b", after=saved))
+        self.assertEqual((200, None), self.refusal(path=path, after=saved))
+
+        # A file without a path gets one with the next change.
+        file.write_text(bare)
+        server.client().create("/b")
+        self.assertEqual(1, len(transactions(self.changes(server, "/b", "--cursor-file", file))))
+        self.changes(server, path, "--cursor-file", file, code=2)
+
     def test_a_foreign_cursor_has_diverged_before_at_and_after_its_zxid(self):
         other = self.standalone()
         other.client().create("/other")
