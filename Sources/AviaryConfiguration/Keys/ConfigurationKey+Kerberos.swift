@@ -37,7 +37,8 @@ extension ConfigurationKey {
         ConfigurationKey(
             "quorum.auth.kerberos.requireSameService",
             .boolean(\.security.kerberos.requiresSameService),
-            "Whether a member is rejected if its principal's service or realm is not this server's.",
+            "Whether a member needs the service and realm of this server's `QuorumServer` or "
+                + "`QuorumLearner` principal.",
             note: "Aviary's own key.")
         ConfigurationKey(
             "quorum.auth.kerberos.allowUnlistedHosts",

@@ -12,7 +12,7 @@ package struct KerberosKeys: Sendable, Hashable {
     /// The service principal that members request tickets for.
     package var memberPrincipal = "zkquorum/localhost"
     package var canonicalizesHostNames = false
-    package var requiresSameService = false
+    package var requiresSameService = true
     package var allowsUnlistedHosts = false
 
     package init() {}

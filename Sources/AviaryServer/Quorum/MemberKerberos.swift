@@ -17,8 +17,8 @@ final class MemberKerberos {
         let acceptor: KerberosAcceptor?
         /// The tickets for outgoing connections; nil if those do not use Kerberos.
         let tickets: KerberosTickets?
-        fileprivate let service: String?
-        fileprivate let realm: String?
+        /// Those of this server's two principals. Other members call with theirs.
+        fileprivate let ownServices: [Service]
         fileprivate let keys: KerberosKeys
 
         /// Loads the library and reads the keytabs. Nil if neither section has Kerberos.
@@ -30,13 +30,26 @@ final class MemberKerberos {
                 ? try KerberosService(section: sasl.learnerSection, configuration) : nil
             if server == nil, learner == nil { return nil }
             let own = try server?.acceptor()
-            let principal = own.flatMap { KerberosPrincipal($0.principal) }
             acceptor = own?.acceptor
-            service = principal?.name
-            realm = principal?.realm ?? server?.defaultRealm
             tickets = (try learner?.ticketSource()).map(KerberosTickets.shared)
+
+            // While Kerberos is being switched on, the others log in before this server does. Until
+            // then its section is not in use, so a mistake in it must not stop the server.
+            let caller =
+                learner ?? (try? KerberosService(section: sasl.learnerSection, configuration))
+            ownServices = [own?.principal, caller?.login.principal].compactMap { text in
+                text.flatMap(KerberosPrincipal.init).map {
+                    Service(name: $0.name, realm: $0.realm ?? server?.defaultRealm)
+                }
+            }
             keys = configuration.security.kerberos
         }
+    }
+
+    /// A principal without its host.
+    fileprivate struct Service: Equatable, Sendable {
+        let name: String
+        let realm: String?
     }
 
     let settings: Settings
@@ -176,7 +189,8 @@ final class MemberKerberos {
         guard !text.utf8.contains(UInt8(ascii: "\\")), let principal = KerberosPrincipal(text),
             let host = principal.host
         else { return "has no host; give its JAAS section QuorumLearner a principal service/host" }
-        let isSameService = principal.name == settings.service && principal.realm == settings.realm
+        let isSameService = settings.ownServices.contains(
+            Service(name: principal.name, realm: principal.realm))
         let isListed = members.values.flatMap(\.hosts).contains { listed in
             let name = canonicalNames[listed] ?? listed
             return host == name || host == name.lowercased()
@@ -188,12 +202,12 @@ final class MemberKerberos {
         }
         if isSameService { return nil }
         if settings.keys.requiresSameService {
-            return "has another service or realm than this server's, and "
-                + "quorum.auth.kerberos.requireSameService=true"
+            return "has another service or realm than this server's QuorumServer and "
+                + "QuorumLearner principals; give all members the same service and realm"
         }
         logger.log(
             level: foreignNotices.level(),
-            "admitted a member whose principal has another service or realm; quorum.auth.kerberos.requireSameService=true rejects it",
+            "admitted a member whose principal has another service or realm, since quorum.auth.kerberos.requireSameService=false",
             metadata: ["principal": "\(text.asLogText)"])
         return nil
     }

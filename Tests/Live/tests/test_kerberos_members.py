@@ -1,10 +1,13 @@
 """Members that authenticate to each other with Kerberos, beside members of Apache ZooKeeper too.
 
 Member N is at 127.0.0.N, and has the principal zookeeper/127.0.0.N.
+If EARLIER_AVIARY names the `aviary` of an earlier release, the rolling restart begins with that program.
 """
 import itertools
 import json
+import os
 import re
+import shlex
 import socket
 import struct
 import unittest
@@ -54,13 +57,14 @@ class Members(unittest.TestCase):
         self.realm = Realm()
         self.addCleanup(self.realm.stop)
 
-    def kerberize(self, ensemble, *lines, name=principal, written=None):
+    def kerberize(self, ensemble, *lines, name=principal, written=None, learner=None):
         self.addCleanup(ensemble.stop)
         for member in ensemble.members:
             own = name(member.identity)
+            caller = learner(member.identity) if learner else own
             jaas = self.realm.section('Server', 'zookeeper/localhost') + ''.join(
-                self.realm.section(section, written or own, self.realm.keytab(own))
-                for section in ('QuorumServer', 'QuorumLearner'))
+                self.realm.section(section, written or each, self.realm.keytab(each))
+                for section, each in (('QuorumServer', own), ('QuorumLearner', caller)))
             flags = ' '.join(self.realm.java_flags(jaas))
             member.environment = {'JVMFLAGS': flags, 'JAVA_TOOL_OPTIONS': flags}
             if name is principal:
@@ -155,7 +159,7 @@ class Members(unittest.TestCase):
         self.assertEqual([], ensemble.disagreements())
 
     def test_only_principals_of_the_members_hosts_are_admitted(self):
-        ensemble = self.ensemble([AVIARY] * 3).start()
+        ensemble = self.ensemble([AVIARY] * 3, 'quorum.auth.kerberos.requireSameService=false').start()
         leader, own = ensemble.leader(), principal(1)
         # Its token is longer than any of DIGEST-MD5. The KDC's database cannot hold much longer names.
         long_name = f"{'x' * 1000}/127.0.0.1"
@@ -174,6 +178,19 @@ class Members(unittest.TestCase):
             self.assertEqual(struct.pack('>qii', MAGIC, FAILED, 0), link.recv(16, socket.MSG_WAITALL))
         self.assertEqual(5, leader.monitored('auth_failed_count'))
 
+    def test_after_a_rolling_restart_only_the_services_of_the_two_sections_are_admitted(self):
+        earlier = os.path.abspath(os.environ.get('EARLIER_AVIARY') or tools.binary())
+        ensembles.COMMANDS['earlier'] = f'{shlex.quote(earlier)} server {{cfg}}'
+        ensemble = self.ensemble(['earlier'] * 3, learner=lambda identity: f'learner/127.0.0.{identity}').start()
+        for member in ensemble.members:
+            ensemble.replace(member, AVIARY)
+
+        leader = ensemble.wait_for_leader()
+        for name, expected in ((principal(1), True), ('learner/127.0.0.1', True), ('HTTP/127.0.0.1', False),
+                               (f'learner/127.0.0.1@{TRUSTED}', False), ('learner/127.0.0.7', False)):
+            self.assertEqual(expected, self.is_admitted(leader, name), name)
+        self.assertIn('another service or realm', leader.log_text())
+
     def test_the_console_logs_in_to_the_other_members(self):
         ensemble = self.ensemble([AVIARY] * 3)
         http = admin.Admin(ensemble.ports.next())
@@ -185,8 +202,7 @@ class Members(unittest.TestCase):
         harness.wait_until(lambda: states() == ['in-sync'] * 3, LONGEST_WAIT_SECONDS, 'that all members report')
 
     def test_settings_admit_unlisted_hosts_but_only_of_the_same_service_and_realm(self):
-        leader = self.ensemble([AVIARY] * 2, 'quorum.auth.kerberos.requireSameService=true',
-                               'quorum.auth.kerberos.allowUnlistedHosts=true').start().leader()
+        leader = self.ensemble([AVIARY] * 2, 'quorum.auth.kerberos.allowUnlistedHosts=true').start().leader()
         for name, expected in ((principal(7), True), ('HTTP/127.0.0.1', False), ('HTTP/127.0.0.7', False),
                                (f'{principal(1)}@{TRUSTED}', False), (f'{principal(7)}@{TRUSTED}', False)):
             self.assertEqual(expected, self.is_admitted(leader, name), name)
