@@ -60,10 +60,12 @@ struct HealthProbes: Sendable {
     }
 
     private static func json(_ ensemble: EnsembleConfiguration) -> AdminJSON {
-        .object([
+        let withClientPort = ensemble.members.filter { $0.clientAddress != nil }
+        return .object([
             ("version", .number(ensemble.version.rawValue)),
             ("members", .array(ensemble.members.map { .number($0.id.rawValue) })),
             ("voters", .array(ensemble.voters.map { .number($0.rawValue) })),
+            ("withClientPort", .array(withClientPort.map { .number($0.id.rawValue) })),
         ])
     }
 }

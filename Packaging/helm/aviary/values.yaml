@@ -268,7 +268,7 @@ service:
   type: ClusterIP
   ports: {client: 2181, tls: 3181, follower: 2888, election: 3888}
   annotations: {}
-  # Serves port 2181 on the pod's loopback address only. Needs tls.client.adminSecret.
+  # Serves port 2181 on the pod's loopback address only, and leaves it out of the member lines. Needs tls.client.adminSecret.
   disableBaseClientPort: false
   headless:
     annotations: {}

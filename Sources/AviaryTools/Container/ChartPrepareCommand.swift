@@ -35,7 +35,8 @@ struct ChartPrepareCommand: AsyncParsableCommand {
 
             let isTakeover = !Files.exists(PodList.file(in: ensemble))
             let before = isTakeover ? pods : try PodList(configMap: ensemble)
-            guard zip(before.members, pods.members).allSatisfy({ $0 == $1 }) else {
+            let pairs = zip(before.members, pods.members)
+            guard pairs.allSatisfy({ $0.id == $1.id && $0.addresses == $1.addresses }) else {
                 throw ContainerError(
                     "the ids and names of members cannot change; keep minServerId, clusterDomain and the name of the headless Service"
                 )

@@ -13,8 +13,8 @@ struct ChartScaleCommand: AsyncParsableCommand {
     func run() async throws {
         do {
             let pods = try PodList(lines: job.lines)
-            try await job.reconfigure(pods) { _ in
-                pods.members
+            try await job.reconfigure(pods) { current in
+                pods.members(joining: current)
             } unless: { survey in
                 // Terminating pods may belong to a release that was just uninstalled.
                 guard !survey.staying.isEmpty else {
@@ -22,6 +22,11 @@ struct ChartScaleCommand: AsyncParsableCommand {
                         survey.unknown.isEmpty
                         ? "" : ", and perhaps \(survey.explain(survey.unknown))"
                     throw EnsembleRefusal(reason: "only terminating pods serve\(doubt)")
+                }
+                if survey.isDueToChangeClientPorts {
+                    throw EnsembleRefusal(
+                        reason: "\(pods.pod(pods.ids[0])) has yet to change the client port in the "
+                            + "members' lines; see its log")
                 }
                 guard survey.hasAgents, let reason = survey.difference else {
                     return survey.hasAgents

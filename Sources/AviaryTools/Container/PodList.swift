@@ -42,6 +42,20 @@ struct PodList: Sendable {
         return member
     }
 
+    /// Whether the lines name the plaintext port. They do not if it is closed to clients, because
+    /// Curator would connect to it even with TLS.
+    var namesClientPort: Bool { members[0].clientAddress != nil }
+
+    /// The listed members, with the lines that Bitnami's servers have.
+    var membersWithClientPort: [EnsembleConfiguration.Member] {
+        members.map { $0.with(clientAddress: .init(port: Self.clientPort)) }
+    }
+
+    /// The target of a change of voters, which leaves the client ports of present members alone.
+    func members(joining current: EnsembleConfiguration) -> [EnsembleConfiguration.Member] {
+        members.map { $0.with(clientAddress: (current.member($0.id) ?? $0).clientAddress) }
+    }
+
     var ids: [ServerID] { members.map(\.id) }
 
     /// The id of the pod after the last, which exists only in a larger StatefulSet.

@@ -46,23 +46,33 @@ struct PodVolume {
     /// from before a `set-aside` or `restore` must not override it.
     func memberSettings(_ pods: PodList) throws -> [String] {
         try FormerMembersFile(in: dataDir).forget()
-        var members = pods.members
+        let own = try pods.own().id
+
+        // A pod that joins an ensemble assumes lines with a client port until its leader has sent the
+        // real ones. Apache's servers elect nobody whose lines differ from theirs, and a line that
+        // gained the port later would open it on all addresses.
+        let assumed = EnsembleConfiguration(members: pods.membersWithClientPort)
+        var start = assumed
         if try hasData() {
-            let own = try pods.own()
             var files = try PosixFiles(directory: snapshots)
-            let stored = try StoredMembership.load(from: files)?.latest
-            if let stored,
-                stored.members.contains(where: { known in
-                    members.contains { $0.addresses == known.addresses }
-                })
-            {
-                members = stored.with(stored.member(own.id) ?? own).members
-            } else if stored == nil {
-                try StoredMembership(committed: EnsembleConfiguration(members: members)).save(
-                    to: &files)
+            if let stored = try StoredMembership.load(from: files)?.latest {
+                let isSameEnsemble = stored.members.contains { known in
+                    pods.members.contains { $0.addresses == known.addresses }
+                }
+                if isSameEnsemble { start = stored.with(stored.member(own) ?? assumed.member(own)) }
+            } else {
+                // Apache's data has no history file, so this pod has founded the ensemble.
+                if try files.contains(HistoryFile.name) {
+                    start = EnsembleConfiguration(members: pods.members)
+                }
+                try StoredMembership(committed: start).save(to: &files)
             }
         }
-        return members.map { "server.\($0.id)=\($0.text)" } + Self.fixedSettings
+
+        // Beside a port in the line, this key would make clientPortAddress=127.0.0.1 a contradiction.
+        let port =
+            start.member(own)?.clientAddress == nil ? ["clientPort=\(PodList.clientPort)"] : []
+        return start.members.map { "server.\($0.id)=\($0.text)" } + port + Self.fixedSettings
     }
 
     /// Settings that prevent a server from bootstrapping an ensemble by itself. Instead,

@@ -43,12 +43,14 @@ class Images:
         (self.etc / "hosts.new").rename(self.etc / "hosts")
 
     def mounts(self, image: str) -> Mounts:
-        """`aviary`, or `apache` for Apache ZooKeeper with the scripts that Bitnami's chart calls."""
+        """`aviary`, or `apache` for Apache ZooKeeper with the scripts that Bitnami's chart calls. `earlier` is `aviary`
+        with the program that EARLIER_AVIARY names, if any."""
         base = {name: pathlib.Path(name) for name in ("/usr", "/bin", "/sbin", "/lib", "/lib64", "/dev")
                 if os.path.exists(name)} | {"/etc": self.etc}
-        if image == "aviary":
+        if image in ("aviary", "earlier"):
+            program = (image == "earlier" and os.environ.get("EARLIER_AVIARY")) or harness.BIN / "aviary"
             return base | self.toolchain | {"/usr/local/bin": self.folder / "bin", PROCESSORS: processors.library(),
-                                            "/usr/local/bin/aviary": harness.BIN / "aviary"}
+                                            "/usr/local/bin/aviary": pathlib.Path(program)}
         if image != "apache":
             raise AssertionError(f"there is no image {image}")
         scripts = harness.FIXTURES / "kubernetes/apache-image"

@@ -98,6 +98,11 @@ class Rendering(unittest.TestCase):
         self.assertIn('restoredFrom: "backup-1"', self.render(values).stdout)
         self.assertIn("only in an installation", self.render(values, "--is-upgrade").stderr)
 
+    def test_the_member_lines_name_the_plaintext_port_only_if_clients_can_reach_it(self):
+        for is_closed, ending in ((False, ":3888;2181"), (True, ":3888")):
+            text = self.manifest("configmap", tls={"client": ADMIN}, service={"disableBaseClientPort": is_closed})
+            self.assertEqual([ending] * 3, re.findall(r":3888.*", text))
+
     def test_a_continuous_backup_follows_all_pods_with_the_login_that_the_release_has(self):
         for client, port, secrets in (({}, 2181, ["zk-zookeeper-superuser"]),
                                       (TLS, 2181, ["zk-zookeeper-superuser"]),

@@ -29,10 +29,10 @@
 {{- .Values.auth.superuser.existingSecret | default (printf "%s-superuser" (include "aviary.fullname" .)) -}}
 {{- end -}}
 
-{{/* A line for each pod. The client port is in it because it is in the lines of Bitnami's servers. */}}
+{{/* A line for each pod. Curator connects to the client port in it even with TLS, so a closed port is left out. */}}
 {{- define "aviary.members" -}}
 {{- range $ordinal := until (int .Values.replicaCount) }}
-{{ add $ordinal $.Values.minServerId }}={{ include "aviary.fullname" $ }}-{{ $ordinal }}.{{ include "aviary.headless" $ }}.{{ include "aviary.domain" $ }}:2888:3888;2181
+{{ add $ordinal $.Values.minServerId }}={{ include "aviary.fullname" $ }}-{{ $ordinal }}.{{ include "aviary.headless" $ }}.{{ include "aviary.domain" $ }}:2888:3888{{ if not $.Values.service.disableBaseClientPort }};2181{{ end }}
 {{- end -}}
 {{- end -}}
 
