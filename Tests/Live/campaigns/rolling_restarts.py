@@ -130,6 +130,8 @@ class Run(SecuredCase):
         if self.server == "apache":
             for host in self.hosts:
                 host.run_apache(*harness.QUICK_JVM)
+        # Apache's servers have no TLS on the plaintext port, to which the lines would send Curator.
+        self.hide_client_ports()
         self.configure(self.hosts, self.hosts, *DEFAULT_TIMEOUTS, "admin.enableServer=false")
         self.start(*self.hosts)
         if self.is_pipelined:

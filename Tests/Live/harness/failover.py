@@ -51,6 +51,7 @@ class FailoverCase(SecuredCase):
     @contextlib.contextmanager
     def reconfiguration(self, leader):
         epoch, follower = leader.epoch(), self.others(leader)[0]
-        self.assertEqual(rawclient.OK, reconfigure(follower, leader.line.replace(":2888:", ":2889:")))
+        leader.line = leader.line.replace(":2888:", ":2889:")
+        self.assertEqual(rawclient.OK, reconfigure(follower, lines=",".join(host.line for host in self.hosts)))
         wait(lambda: int(follower.field("Zxid") or "0", 16) >> 32 > epoch, "the next epoch")
         yield []

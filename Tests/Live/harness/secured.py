@@ -23,8 +23,8 @@ DEFAULT_TIMEOUTS = ("tickTime=2000", "initLimit=10", "syncLimit=5")
 ADMIN_PORT = 8080
 
 
-def reconfigure(host, joining=None, leaving=None):
-    fields = [struct.pack(">i", -1) if text is None else rawclient.text(text) for text in (joining, leaving, None)]
+def reconfigure(host, joining=None, leaving=None, lines=None):
+    fields = [struct.pack(">i", -1) if text is None else rawclient.text(text) for text in (joining, leaving, lines)]
     return host.client().call(RECONFIG, b"".join(fields) + struct.pack(">q", -1)).error
 
 
