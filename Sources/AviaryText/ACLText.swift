@@ -27,7 +27,7 @@ package enum ACLText {
     /// Parses the ACL of an `ExportLine`, whose entries are permissions, scheme and id.
     package static func list(exported entries: [[String]]) throws(Problem) -> [ACL] {
         guard !entries.isEmpty, entries.allSatisfy({ $0.count == 3 }) else {
-            throw Problem(reason: #"write a list such as [["cdrwa","world","anyone"]]"#)
+            throw Problem(reason: #"it is not a list such as [["cdrwa","world","anyone"]]"#)
         }
         return try entries.map { fields throws(Problem) in
             try entry(letters: fields[0][...], scheme: fields[1][...], id: fields[2][...])
