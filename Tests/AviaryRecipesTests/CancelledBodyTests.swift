@@ -110,6 +110,53 @@ struct CancelledBodyTests {
         }
     }
 
+    enum Holder: CaseIterable {
+        case lock, member, numberedMember, node, rendezvous
+
+        func run(_ zk: ZooKeeper, _ body: @escaping @Sendable () async -> Void) async throws {
+            switch self {
+            case .lock: try await Lock(zk, at: "/a").withLock { _ in await body() }
+            case .member:
+                try await MemberGroup(zk, at: "/a").withMembership("b") { _ in await body() }
+            case .numberedMember:
+                try await MemberGroup(zk, at: "/a").withMembership { _ in await body() }
+            case .node: try await PersistentNode.withNode(zk, at: "/a") { _ in await body() }
+            case .rendezvous: try await Rendezvous(zk, at: "/a").whileOpen { await body() }
+            }
+        }
+    }
+
+    @Test(arguments: Holder.allCases)
+    func `a holder that a shutdown cancels throws, even if its body returns`(_ holder: Holder)
+        async throws
+    {
+        try await withSession { _, zk in
+            let error = try await interrupt { begun in
+                try await holder.run(zk) { await Self.work(begun: begun) }
+            } by: { _ in
+                await zk.shutdown()
+            }
+
+            guard case .lockLost(let cause) = error as? RecipeError else {
+                Issue.record("the holder ended with \(String(describing: error))")
+                return
+            }
+            #expect(cause?.code == .closed)
+        }
+    }
+
+    @Test(arguments: Holder.allCases)
+    func `a holder whose own task is cancelled returns its body's result`(_ holder: Holder)
+        async throws
+    {
+        try await withSession { _, zk in
+            let error = try await interrupt { begun in
+                try await holder.run(zk) { await Self.work(begun: begun) }
+            }
+            #expect(error == nil)
+        }
+    }
+
     @Test(arguments: [false, true])
     func `a cancelled write is not followed by its read`(isReentrant: Bool) async throws {
         try await withSession { _, zk in

@@ -24,6 +24,19 @@ extension ZooKeeper {
         }
     }
 
+    /// Like `using`, for a body that runs while the session holds a node for it.
+    ///
+    /// - Throws: ``RecipeError/lockLost(_:)`` after a shutdown, as a lock does. The body may have
+    ///   returned only because it was cancelled, so its result cannot be taken for complete.
+    func holding<Value: Sendable>(
+        _ path: Path, _ body: @escaping @Sendable () async throws -> Value
+    ) async throws -> Value {
+        let result = await outcome { try await using(path, body) }
+        // A task that is cancelled along with its session has lost nothing.
+        if users.isStopping, !Task.isCancelled { throw RecipeError.lockLost(ClientError(.closed)) }
+        return try result.get()
+    }
+
     /// Like `within`, for a wait that a shutdown cancels.
     func waiting<Value: Sendable>(
         at path: Path, within timeout: Duration?,

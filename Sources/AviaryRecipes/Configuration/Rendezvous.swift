@@ -21,8 +21,8 @@ public struct Rendezvous<Info: Sendable>: Sendable {
     /// Opens the rendezvous while `body` runs and the session lives. `body` is cancelled if another
     /// client closes the rendezvous.
     ///
-    /// - Throws: ``RecipeError/nameTaken(_:)``, ``RecipeError/gone(_:)``, the client's error, or
-    ///   the error of `body`.
+    /// - Throws: ``RecipeError/nameTaken(_:)``, ``RecipeError/gone(_:)``,
+    ///   ``RecipeError/lockLost(_:)`` in a shutdown, the client's error, or the error of `body`.
     public func whileOpen<Result: Sendable>(
         @_inheritActorContext _ body: @escaping @Sendable () async throws -> Result
     ) async throws -> Result {
@@ -30,7 +30,7 @@ public struct Rendezvous<Info: Sendable>: Sendable {
         return try await zk.users.delayingShutdown("\(path)") {
             let result = await outcome {
                 try await supervised {
-                    try await zk.using(path, body)
+                    try await zk.holding(path, body)
                 } by: {
                     try await zk.untilGone(path, czxid: node.stat.czxid)
                     throw RecipeError.gone(path)

@@ -54,8 +54,8 @@ public struct MemberGroup: Sendable {
     ///   - data: information for others, such as an address.
     ///   - whenTaken: whether to wait while another member has the id, as after a quick restart.
     ///   - body: receives the member's node, to change its data.
-    /// - Throws: ``RecipeError/nameTaken(_:)``, ``RecipeError/lockLost(_:)`` if the id was not
-    ///   confirmed in time, the client's error, or the error of `body`.
+    /// - Throws: ``RecipeError/nameTaken(_:)``, ``RecipeError/lockLost(_:)`` in a shutdown or if
+    ///   the id was not confirmed in time, the client's error, or the error of `body`.
     public func withMembership<Result: Sendable>(
         _ id: String? = nil, _ data: [UInt8] = [], whenTaken: PersistentNode.WhenTaken = .fail,
         @_inheritActorContext _ body: @escaping @Sendable (PersistentNode) async throws -> Result

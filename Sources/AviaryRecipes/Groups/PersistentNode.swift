@@ -37,7 +37,8 @@ public final class PersistentNode: Sendable {
     /// - `isSequential`: the server appends a number to the path, which the node keeps when it is
     ///   created again.
     /// - `body`: is cancelled when the session ends or another session has taken the name.
-    /// - Throws: ``RecipeError/nameTaken(_:)``, the client's error, or the error of `body`.
+    /// - Throws: ``RecipeError/nameTaken(_:)``, ``RecipeError/lockLost(_:)`` in a shutdown, the
+    ///   client's error, or the error of `body`.
     public static func withNode<Result: Sendable>(
         _ zk: ZooKeeper, at path: Path, _ data: [UInt8] = [], acl: [ACL] = ACL.clientDefault,
         isSequential: Bool = false, whenTaken: WhenTaken = .fail, parents: Parents = .container,
@@ -68,7 +69,7 @@ public final class PersistentNode: Sendable {
         let node = PersistentNode(zk, created, data, acl, parents)
         let result = try await zk.users.delayingShutdown("\(path)") {
             let result = await outcome {
-                try await zk.using(path) {
+                try await zk.holding(path) {
                     if naming == .exclusive { return try await node.runConfirmed(body) }
                     return try await supervised {
                         try await body(node)
