@@ -150,11 +150,22 @@ public final class ObjectTransaction {
 
     /// - Returns: false if the transaction must be retried.
     func commit() async throws -> Bool {
+        // A reader may have no permission to write, so it looks again for the missing objects.
+        let isReadOnly = !entries.values.contains(where: \.isChanged)
+        if isReadOnly {
+            let absent = entries.filter { $0.value.version == nil }.map(\.key)
+            if try await store.zk.stats(of: absent).contains(where: { $0 != nil }) { return false }
+        }
+
         var multi = Multi()
         for (path, entry) in entries.sorted(by: { $0.key < $1.key }) {
             let data = try entry.object.map { try JSON(encoding: $0).text }
             switch (entry.version, data) {
-            case (nil, nil): break
+            case (nil, nil):
+                // `check` cannot assert that a node is missing. An id with a slash names no object.
+                if isReadOnly || entry.id.utf8.contains(UInt8(ascii: "/")) { break }
+                multi.create(path, nil)
+                multi.delete(path)
             case (nil, let data?): multi.create(path, data)
             case (let version?, nil): multi.delete(path, version: version)
             case (let version?, let data?):
@@ -167,8 +178,10 @@ public final class ObjectTransaction {
         }
         if multi.isEmpty { return true }
         if try await send(multi) { return true }
+        if isReadOnly { return false }
+
         // The parent node of a new object's type may be missing. If so, create it and try again.
-        let created = entries.values.filter { $0.version == nil && $0.object != nil }
+        let created = entries.values.filter { $0.version == nil }
         let types = Set(created.map { $0.type.typeName })
         let missing = try await store.zk.stats(of: types.map { store.root / $0 }).contains(nil)
         if !missing { return false }

@@ -115,6 +115,41 @@ struct ObjectStoreTests {
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a transaction runs again if an object that it found missing appears`(writes: Bool)
+        async throws
+    {
+        try await withSessions { _, one, other in
+            var answers: [Bool] = []
+            try await Self.store(one).transaction { transaction in
+                let exists = (try? await transaction.get(Network.self, "n")) != nil
+                answers.append(exists)
+                if exists { return }
+                try await Self.store(other).transaction { try await $0.create(Network(id: "n")) }
+                if writes { try await transaction.create(Host(id: "h")) }
+            }
+
+            #expect(answers == [false, true])
+            #expect(try await Self.store(one).get(Host.self, "h") == nil)
+        }
+    }
+
+    @Test func `an object that stays missing lets a transaction commit`() async throws {
+        try await withSession { _, zk in
+            let store = Self.store(zk)
+            try await store.transaction(attempts: 1) { transaction in
+                for id in ["n", "a/b"] { _ = try? await transaction.get(Network.self, id) }
+                try await transaction.create(Host(id: "h"))
+            }
+            #expect(try await store.all(Network.self).isEmpty)
+            #expect(try await store.get(Host.self, "h") == Host(id: "h"))
+
+            // A reader needs no permission to write.
+            try await zk.setACL("/models/Network", ACL.readableByAll)
+            try await store.transaction(attempts: 1) { _ = try? await $0.get(Network.self, "n") }
+        }
+    }
+
     @Test func `an object's updates arrive in order, and end with its deletion`() async throws {
         try await withSessions { _, one, other in
             let store = Self.store(one)
