@@ -1,6 +1,13 @@
+import AviaryWire
+import Zab
+
 /// Keeps the values of passwords and similar settings out of logs, messages and web pages.
 package enum SecretSetting {
     package static let placeholder = "(hidden)"
+    private static let hostKeys = [
+        "admin.serverAddress", "clientPortAddress", "metricsProvider.httpHost",
+        "secureClientPortAddress",
+    ]
 
     /// Whether a key holds a secret. Only the name is examined, so that unknown and miscapitalized
     /// keys are covered too.
@@ -23,7 +30,17 @@ package enum SecretSetting {
     }
 
     static func redacted(_ value: String, of key: String) -> String {
-        matches(key) && !value.isEmpty ? placeholder : value
+        let isSecret = matches(key) || isInvalidAddress(value, of: key)
+        return isSecret && !value.isEmpty ? placeholder : value
+    }
+
+    /// Whether the key takes an address, and the value isn't one. It may then have a password, as
+    /// the addresses of other systems do.
+    static func isInvalidAddress(_ value: String, of key: String) -> Bool {
+        if key.hasPrefix("server.") {
+            return (try? MemberLine.member(ServerID(1), value, allowsSeveral: true)) == nil
+        }
+        return hostKeys.contains(key) && !HostText.isHost(value.withoutBrackets)
     }
 }
 

@@ -278,7 +278,7 @@ struct `A dynamic file` {
             "clientPort=5",
             ":2: clientPort=5 does not belong in a dynamic file, which has lines of"
         ),
-        ("server.2=b", ":2: server.2=b has 1 parts between colons where 3 or 4 belong; "),
+        ("server.2=b", ":2: server.2=(hidden) has 1 parts between colons where 3 or 4 belong; "),
         ("a=\\u12", ":2: \\u is not followed by four hexadecimal digits; "),
     ])
     func `an invalid line is refused with the file's name`(line: String, reason: String) throws {

@@ -327,7 +327,7 @@ struct `Refusals of a zoo.cfg` {
         ("datadir=/d", "zoo.cfg:1: dataDir is not set; datadir must be written dataDir"),
         (
             "dataDir=/d\nserver.1=a:1:2;x",
-            "zoo.cfg:2: server.1=a:1:2;x has \"x\" where the client port belongs; write a number "
+            "zoo.cfg:2: server.1=(hidden) has no valid client port; write a number "
                 + "from 0 to 65535, as in host:2888:3888;2181"
         ),
     ])

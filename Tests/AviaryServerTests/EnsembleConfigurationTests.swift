@@ -91,44 +91,56 @@ struct `The lines of an ensemble` {
         ("a", "has 1 parts between colons where 3 or 4 belong; write host:2888:3888"),
         ("a:1", "has 2 parts between colons"),
         ("a:1:2:observer:3", "has 5 parts between colons"),
-        ("::1:2888:3888", "has \"\" where a host belongs; write the name"),
+        ("::1:2888:3888", "has no valid host; write the name"),
         ("fe80::1:2888:3888", "has 5 parts between colons"),
         ("[::1]", "has no port after its brackets; write [::1]:2888:3888"),
         ("[::1]2888:3888", "has no port after its brackets"),
         ("[::1", "has no port after its brackets"),
         ("[zoo1]:1:2", "has no IPv6 address in its brackets; write one"),
-        (":1:2", "has \"\" where a host belongs"),
-        ("zoo 1:1:2", "has \"zoo 1\" where a host belongs"),
-        ("a:0:2", "has \"0\" where the quorum port belongs; write a number from 1 to 65535"),
-        ("a:1:65536", "has \"65536\" where the election port belongs"),
-        ("a: 1:2", "has \" 1\" where the quorum port belongs"),
+        (":1:2", "has no valid host"),
+        ("zoo 1:1:2", "has no valid host"),
+        ("a:0:2", "has no valid quorum port; write a number from 1 to 65535"),
+        ("a:1:65536", "has no valid election port"),
+        ("a: 1:2", "has no valid quorum port"),
         ("a:1:1", "has one port for both quorum and election; write two"),
-        ("a:1:2:leader", "has the role \"leader\", which is not known; write participant or"),
-        ("a:1:2:", "has the role \"\", which is not known"),
-        ("a:1:2;", "has \"\" where the client port belongs; write a number from 0 to 65535"),
-        ("a:1:2;x:y", "has \"y\" where the client port belongs"),
-        ("a:1:2;::1:5", "has \"\" where a host belongs"),
+        ("a:1:2:leader", "has a role that is not known; write participant or"),
+        ("a:1:2:", "has a role that is not known"),
+        ("a:1:2;", "has no valid client port; write a number from 0 to 65535"),
+        ("a:1:2;x:y", "has no valid client port"),
+        ("a:1:2;::1:5", "has no valid host"),
         ("a:1:2;b:5:6", "has a client address that is invalid; write host:2888:3888;2181"),
         ("a:1:2;5;6;7", "has more than two ; in it; write one before the client port"),
-        ("a:1:2;5;", "has \"\" where the secure client port belongs"),
+        ("a:1:2;5;", "has no valid secure client port"),
         ("a:1:2|b:1:2", "has several addresses; write multiAddress.enabled=true too, or keep one"),
     ])
     func `a malformed server line is refused with advice`(line: String, reason: String) throws {
         let refusal = try refusal(of: ["", "server.1=\(line)"])
-        #expect(refusal.hasPrefix("list.cfg:2: server.1=\(line) \(reason)"))
+        let shown = line.contains("|") ? line : "(hidden)"
+        #expect(refusal.hasPrefix("list.cfg:2: server.1=\(shown) \(reason)"))
         #expect(refusal.contains("; ") && !refusal.contains("\n"))
     }
 
     @Test(arguments: [
         ("a:1:2:observer|b:1:2:participant", "has two roles; write one"),
-        ("a:1:2|", "has \"\" where a host belongs"),
+        ("a:1:2|", "has no valid host"),
         ("a:1:2|a:1:3", "names a:1 twice; give it another host or port"),
     ])
     func `conflicting roles and empty or repeated addresses are refused`(
         line: String, reason: String
     ) throws {
         let refusal = try refusal(of: ["server.1=\(line)"], several: true)
-        #expect(refusal.hasPrefix("list.cfg:1: server.1=\(line) \(reason)"))
+        let shown = reason.hasPrefix("names") ? line : "(hidden)"
+        #expect(refusal.hasPrefix("list.cfg:1: server.1=\(shown) \(reason)"))
+    }
+
+    @Test(arguments: [
+        "ops:qq@a:1:2", "qq@a:1:2", "ops%3Aqq%40a:1:2", "a?password=qq:1:2", "a:1:2?password=qq",
+        "a:1:2:qq", "a:1:2;ops:qq@a:3", "a:1:2;qq@a:3", "zk://ops:qq@a:1:2",
+    ])
+    func `a server line's password is not repeated`(line: String) throws {
+        for lines in [["server.1=\(line)"], ["server.x=\(line)"]] {
+            #expect(try !refusal(of: lines).contains("qq"))
+        }
     }
 
     @Test func `addresses too long for the initial election message are refused`() throws {

@@ -1,4 +1,5 @@
 package import AviaryWire
+import NIOCore
 
 /// A server's host and port. The name is resolved on each connection attempt.
 package struct Host: Hashable, Sendable, CustomStringConvertible {
@@ -28,69 +29,70 @@ package struct ConnectString: Hashable, Sendable {
 
     package static let defaultPort = 2181
 
+    /// - Throws: an error that names a server by its position, since its text may have a password.
     package init(_ given: String) throws(ClientError) {
         // A string read from a file may end with a newline.
         let text = given.last?.isNewline == true ? String(given.dropLast()) : given
         do throws(ClientError) {
             try self.init(parsing: text)
         } catch {
-            // The parser's messages quote pieces of the text, and a password can span several.
-            let shown = AddressText.hidingPassword(in: text)
-            if shown == text { throw error }
-            throw Self.refused(
-                "\"\(shown)\" cannot be used: write host:port,.../path, without a login or options")
+            guard let correction = Self.correction(of: text), let detail = error.detail else {
+                throw error
+            }
+            throw Self.refused("\(detail), as in \(correction)")
         }
     }
 
     /// A connect string as it may be printed, whether or not it is valid.
     package static func shown(_ text: String) -> String {
-        guard (try? ConnectString(text)) != nil else { return AddressText.hidingPassword(in: text) }
-        // A chroot or a socket's path may contain anything.
-        let servers = text.prefix { $0 != "/" }
-        return AddressText.hidingPassword(in: String(servers)) + text[servers.endIndex...]
+        guard let parsed = try? ConnectString(text) else { return AddressText.mask }
+        guard let chroot = parsed.chroot?.description else { return text }
+        return text.replacing(chroot, with: AddressText.hidingOptions(in: chroot))
     }
 
     private init(parsing text: String) throws(ClientError) {
         if text.hasPrefix(Self.socketPrefix) {
             let parts = text.dropFirst(Self.socketPrefix.count)
                 .split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-            guard parts[0].hasPrefix("/") else {
-                throw Self.refused("\"\(text)\" names no socket: write unix:/path/of/socket")
+            guard parts[0].hasPrefix("/"), !AddressText.hasOptions(String(parts[0])) else {
+                throw Self.refused("the address names no socket: write unix:/path/of/socket")
             }
             hosts = [Host(name: String(parts[0]), port: 0)]
             chroot = parts.count > 1 ? try Self.chroot(parts[1]) : nil
             return
         }
-        if let scheme = text.firstRange(of: "://") {
-            throw Self.refused(
-                "\"\(text)\" begins with \(text[..<scheme.upperBound]): leave that out, and write "
-                    + "\(text[scheme.upperBound...])")
+        if text.contains("://") {
+            throw Self.refused("the address begins with a scheme: leave that out, and any login")
         }
+
         let slash = text.firstIndex(of: "/") ?? text.endIndex
         if slash < text.endIndex {
             if text[slash...].contains(where: { ",:".contains($0) }) {
                 throw Self.refused(
-                    "\"\(text)\" has a server after the path: write the path once, at the end, as in "
-                        + Self.withPathAtEnd(text))
+                    "the address has a server after the path: write the path once, at the end")
             }
             chroot = try Self.chroot(text[slash...])
         }
-        hosts = []
-        for part in text[..<slash].split(separator: ",") {
-            let part = part.trimmed
-            if part.isEmpty { continue }
-            if part.contains(where: { $0 == ";" || $0.isWhitespace }) {
-                let servers = text[..<slash].split { ",;".contains($0) || $0.isWhitespace }
-                throw Self.refused(
-                    "\"\(text)\" needs commas between servers: write "
-                        + servers.joined(separator: ",") + text[slash...])
-            }
-            hosts.append(try Self.host(part))
+
+        let servers = text[..<slash].split(separator: ",").map(\.trimmed).filter { !$0.isEmpty }
+        if servers.isEmpty { throw Self.refused("the address names no server: write host:port") }
+        hosts = try servers.enumerated().map { index, server throws(ClientError) in
+            try Self.host(server, position: index + 1)
         }
-        if hosts.isEmpty { throw Self.refused("\"\(text)\" names no server: write host:port,...") }
     }
 
-    /// Suggests a correction for `one:2181/app,two:2181/app` or `one/app:2181`.
+    /// The text without a common mistake; nil unless that is valid, and cannot have a password.
+    private static func correction(of text: String) -> String? {
+        if text.unicodeScalars.contains(where: "@?=%".unicodeScalars.contains) { return nil }
+
+        let afterScheme = text.drop { $0.isLetter || $0 == "+" }
+        let rest = afterScheme.hasPrefix("://") ? afterScheme.dropFirst("://".count) : text[...]
+        let servers = rest.split { ",;".contains($0) || $0.isWhitespace }
+        let corrected = withPathAtEnd(servers.joined(separator: ","))
+        return (try? ConnectString(parsing: corrected)) == nil ? nil : corrected
+    }
+
+    /// Corrects `one:2181/app,two:2181/app` or `one/app:2181`.
     private static func withPathAtEnd(_ text: String) -> String {
         var paths: [Substring] = []
         let hosts = text.split(separator: ",").map { part in
@@ -108,21 +110,29 @@ package struct ConnectString: Hashable, Sendable {
 
     private static func chroot(_ text: Substring) throws(ClientError) -> Path? {
         let path = Path(text)
-        guard path.isValid else { throw refused("the chroot \"\(path)\" is not a valid path") }
+        guard path.isValid else { throw refused("the chroot is not a valid path") }
         return path == .root ? nil : path
     }
 
-    private static func host(_ text: Substring) throws(ClientError) -> Host {
+    /// - Parameter position: the server's place in the list, from 1.
+    private static func host(_ text: Substring, position: Int) throws(ClientError) -> Host {
+        func refusal(_ problem: String) -> ClientError {
+            refused("server \(position) of the address \(problem)")
+        }
+        if text.contains(where: { $0 == ";" || $0.isWhitespace }) {
+            throw refusal("has a space or a semicolon: write commas between servers")
+        }
+
         let name: Substring
         var port: Substring
         if text.first == "[" {
             guard let bracket = text.firstIndex(of: "]") else {
-                throw refused("\"\(text)\" has no closing bracket: write [address]:port")
+                throw refusal("has no closing bracket: write [address]:port")
             }
             name = text[text.index(after: text.startIndex)..<bracket]
             port = text[text.index(after: bracket)...]
             guard port.isEmpty || port.first == ":" else {
-                throw refused("\"\(text)\" has no colon after the bracket: write [address]:port")
+                throw refusal("has no colon after the bracket: write [address]:port")
             }
             port = port.dropFirst()
         } else if let colon = text.lastIndex(of: ":") {
@@ -132,16 +142,29 @@ package struct ConnectString: Hashable, Sendable {
             name = text
             port = ""
         }
-        guard !name.isEmpty else { throw refused("\"\(text)\" has no host: write host:port") }
 
-        // A name with a login never resolves, and errors and logs will print it. It is not refused,
-        // because the other servers may work.
-        let shown = AddressText.hidingPassword(in: String(name))
-        if port.isEmpty { return Host(name: shown, port: defaultPort) }
-        guard let number = UInt16(port), number > 0 else {
-            throw refused("\"\(text)\": the port must be a number from 1 to 65535")
+        // Errors and logs print the hosts. One with a login spoils the whole list, because a comma
+        // in its password makes the neighbours pieces of that.
+        guard isHost(name) else {
+            throw refusal("has no valid host: write host:port, without a login or options")
         }
-        return Host(name: shown, port: Int(number))
+        if port.isEmpty { return Host(name: String(name), port: defaultPort) }
+        guard let number = UInt16(port), number > 0 else {
+            throw refusal("is invalid: the port must be a number from 1 to 65535")
+        }
+        return Host(name: String(name), port: Int(number))
+    }
+
+    private static func isHost(_ name: Substring) -> Bool {
+        func isName(_ text: Substring) -> Bool {
+            !text.isEmpty && text.allSatisfy { $0.isLetter || $0.isNumber || ".-_".contains($0) }
+        }
+        guard name.contains(":") else { return isName(name) }
+
+        // An IPv6 address may end with an interface, as in `fe80::1%eth0`.
+        let parts = name.split(separator: "%", maxSplits: 1, omittingEmptySubsequences: false)
+        return (try? SocketAddress(ipAddress: String(parts[0]), port: 0)) != nil
+            && parts.dropFirst().allSatisfy(isName)
     }
 
     private static func refused(_ detail: String) -> ClientError {

@@ -83,6 +83,9 @@ struct ZooCfgReading {
         switch key.use {
         case .setting(let setting):
             if entry.value.isEmpty, try !mayBeEmpty(entry, key) { return }
+            if !entry.value.isEmpty, SecretSetting.isInvalidAddress(entry.value, of: entry.key) {
+                throw refusal(entry, "is not a host; write a name or an address, without a port")
+            }
             try apply(setting, entry, example: key.exampleValue ?? "")
         case .none(let reason, let harmless):
             if let harmless, harmless == entry.value.lowercased() { return }

@@ -1,4 +1,3 @@
-import AviaryClient
 import AviaryCommandLine
 import AviaryConfiguration
 import AviarySockets
@@ -77,13 +76,12 @@ struct ServerNames {
         self.present = present
         firstOffset = present.map(\.portOffset).min() ?? firstPort - SecuredServer.firstSecurePort
         var names: [[String]] = []
-        for part in text.split(separator: ",") {
+        for (index, part) in text.split(separator: ",").enumerated() {
             let words = part.split(separator: "=").map { String($0).trimmed }
-            for word in words where !Self.isHost(word) || SecuredEnsemble.isReserved(word) {
-                // The word may be a piece of a password.
-                let shown = AddressText.hidingPassword(in: text)
+            if words.contains(where: { !Self.isHost($0) || SecuredEnsemble.isReserved($0) }) {
+                // The text is not repeated, since it may have a password.
                 throw UsageError(
-                    "\"\(shown == text ? word : shown)\" is not a host or an address; write --servers as in "
+                    "server \(index + 1) of the list is not a host or an address; write --servers as in "
                         + "zk1.example,zk2.example,zk3.example")
             }
             if !words.isEmpty { names.append(words) }

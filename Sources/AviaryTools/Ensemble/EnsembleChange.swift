@@ -1,5 +1,4 @@
 import ArgumentParser
-import AviaryClient
 import AviaryCommandLine
 import AviaryDoctor
 import AviaryWire
@@ -138,16 +137,12 @@ extension EnsembleConfiguration.Member {
     init(line: String) throws {
         let text = line.hasPrefix("server.") ? line.dropFirst("server.".count) : line[...]
         let halves = text.split(separator: "=", maxSplits: 1)
-        let shown = AddressText.hidingPassword(in: line)
-        let misshapen = ValidationError("write a server as N=host:2888:3888, not as \"\(shown)\"")
         guard halves.count == 2, let id = Int64(halves[0]) else {
-            throw misshapen
+            throw ValidationError("write each server as N=host:2888:3888")
         }
         do throws(MemberLine.ParseError) {
             self = try MemberLine.member(ServerID(id), String(halves[1]), allowsSeveral: true)
         } catch {
-            // The reason quotes a field, which may be a piece of a password.
-            guard shown == line else { throw misshapen }
             throw ValidationError("the line of server \(id) \(error.reason)")
         }
     }

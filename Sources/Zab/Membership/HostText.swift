@@ -15,6 +15,14 @@ package enum HostText {
         ipv6Groups(String(host.prefix { $0 != "%" })) != nil
     }
 
+    /// Whether the text can be a host's name or address, and so has no login, port or options.
+    package static func isHost(_ text: String) -> Bool {
+        let isName = !text.unicodeScalars.contains {
+            $0.value <= 0x20 || "[]:@/?=%".unicodeScalars.contains($0)
+        }
+        return !text.isEmpty && isName || isIPv6(text)
+    }
+
     /// Whether the host is a numeric address, which can be compared without DNS.
     package static func isAddress(_ host: String) -> Bool {
         (try? SocketAddress(ipAddress: host, port: 0)) != nil || isIPv6(host)

@@ -6,7 +6,8 @@ package import AviaryWire
 /// and `;[host:]secureClientPort`. The client port may be empty if the secure one follows.
 /// Source: QuorumPeer.QuorumServer, ZooKeeper 3.10.
 package enum MemberLine {
-    /// Why a line is invalid, phrased as a continuation of the quoted line.
+    /// Why a line is invalid, phrased as a continuation of its name. It repeats no field, since an
+    /// address that was written for another system may have a password.
     package struct ParseError: Error, Hashable {
         package var reason: String
 
@@ -92,8 +93,7 @@ package enum MemberLine {
         case "observer": true
         default:
             throw ParseError(
-                reason: "has the role \"\(role.onOneLine)\", which is not known; "
-                    + "write participant or observer")
+                reason: "has a role that is not known; write participant or observer")
         }
     }
 
@@ -120,12 +120,9 @@ package enum MemberLine {
     private static func host(of text: String) throws(ParseError) -> (String, rest: [Substring]) {
         guard text.first == "[" else {
             let parts = text.split(separator: ":", omittingEmptySubsequences: false)
-            let isName = !parts[0].unicodeScalars.contains {
-                $0.value <= 0x20 || $0 == "[" || $0 == "]"
-            }
-            guard !parts[0].isEmpty && isName else {
+            guard HostText.isHost(String(parts[0])) else {
                 throw ParseError(
-                    reason: "has \"\(parts[0].onOneLine)\" where a host belongs; write the name "
+                    reason: "has no valid host; write the name "
                         + "or address of a machine, as in zoo1.example.com:2888:3888")
             }
             return (String(parts[0]), Array(parts.dropFirst()))
@@ -152,7 +149,7 @@ package enum MemberLine {
     ) throws(ParseError) -> Int {
         guard let port = Int(text), range.contains(port) else {
             throw ParseError(
-                reason: "has \"\(text.onOneLine)\" where the \(name) belongs; write a number "
+                reason: "has no valid \(name); write a number "
                     + "from \(range.lowerBound) to \(range.upperBound), as in \(example)")
         }
         return port
