@@ -64,6 +64,35 @@ inline checkNoLoss() {
     }
 }
 
+#ifdef SESSIONS
+byte ackedIn[LAST_WRITE + 1];   /* like `dueFrom`, but kept when the last copy is gone */
+bool wasLossReported;
+
+/* No session outlives a loss: a leader that serves the first write's session has every acknowledged write. It serves
+   once all of its log that it began with or owes is committed. */
+inline checkSessions() {
+    for (each : 0 .. MEMBERS - 1) {
+        if
+        :: stage[each] == BROADCASTING ->
+            for (w : 1 .. LAST_WRITE) {
+                when(has(committed[each], w) && !ackedIn[w], ackedIn[w] = epoch[each]);
+                if
+                :: ackedIn[w] && ackedIn[w] <= epoch[each] && !has(history[each], w) && has(history[each], 1) &&
+                    !owesEnding(each) && !(history[each] & endings) ->
+                    printf("VIOLATION of rule 10: #%d serves a session without write %d\n", each, w); assert(false)
+                :: else
+                fi
+            }
+        :: else
+        fi
+    }
+}
+
+inline checkEnding(l) {
+    when(!wasLossReported, printf("VIOLATION of rule 10: #%d ends sessions without a loss\n", l); assert(false))
+}
+#endif
+
 /* A leader must not satisfy that invariant by making voters delete the write first. */
 inline checkKept(m, dropped) {
     for (w : 1 .. LAST_WRITE) {

@@ -43,6 +43,7 @@ inline introduce(m, l) {
 #ifdef WITHOUT_RULE_6_PROMISED
     when(stage[l] == GATHERING && lacksProposal(m, l), add(behind[l], m));
 #endif
+    sessions(when(stage[l] == GATHERING && hasMissedMark(l, m), leaderLoss[l] = ANY));
     when(stage[l] == GATHERING && accepted[m] >= epoch[l], epoch[l] = accepted[m] + 1)
 }
 
@@ -52,6 +53,7 @@ inline connect(l) {
     :: leader[l] == NOBODY ->
         stage[l] = GATHERING; history[l] = log[l]; committed[l] = log[l]; activeList[l] = list[l];
         leaderId[l] = (id[l] -> id[l] : drawnId(l));
+        sessions(leaderLoss[l] = lossEpoch[l]); lineage(leaderLacksStart[l] = lacksStart[l]);
         readLists(l); introduce(l, l)
     :: else
     fi;
@@ -73,6 +75,10 @@ inline endGathering() {
     when(byClock[me], epoch[me] = newestEpoch + JUMP + 1);
 #endif
     edited(when(!activeList[me], lastChosen[isEdited[me]] = max(lastChosen[isEdited[me]], epoch[me])));
+#ifdef SESSIONS
+    when(basis[me] == bestSurvivor, wasLossReported = true);
+    when(basis[me] == bestSurvivor || leaderLoss[me] == ANY, leaderLoss[me] = (history[me] -> epoch[me] : 0));
+#endif
     newestEpoch = max(newestEpoch, epoch[me]);
     stage[me] = INVITING; phase[me] = INVITED;
 #ifdef FOREIGN
@@ -128,6 +134,7 @@ inline replaceLog(rest) {
     /* With reconfiguration on, a learner takes its leader's list. */
     edited(isEdited[me] = isEdited[boss]);
 #endif
+    lineage(when(needsSnapshot(me, boss), hasSnapshot[me] = true); lacksStart[me] = leaderLacksStart[boss]);
     log[me] = rest; phase[me] = COPYING
 }
 
@@ -143,7 +150,7 @@ inline append() {
 
 /* The learner stores currentEpoch, and acknowledges NEWLEADER. Its marker may outlast both. */
 inline enter() {
-    current[me] = epoch[boss]; phase[me] = ENTERED;
+    current[me] = epoch[boss]; phase[me] = ENTERED; sessions(lossEpoch[me] = leaderLoss[boss]);
     edited(leaderList[me] = (activeList[boss] -> 0 : oldVoters[boss]));
     when(stage[boss] == SYNCHRONIZING, add(entered[boss], me));
     acknowledge();
@@ -163,6 +170,11 @@ inline propose() {
 }
 
 #define mayPropose (stage[me] == BROADCASTING && writes < LAST_NATIVE_WRITE && leaderId[me] == NATIVE)
+#ifdef SESSIONS
+#define mayServe (mayPropose && epoch[me] == 1 && writes == 1)
+#else
+#define mayServe mayPropose
+#endif
 
 /* After each step, every leader counts the answers that it has, and forgets the records that it no longer needs. */
 inline tally(l) {
@@ -226,6 +238,7 @@ inline stop() {
 #ifdef FOREIGN
     natives[me] = 0; aliens[me] = 0; unused[me] = 0; idRank[me] = 0;
 #endif
+    sessions(leaderLoss[me] = 0); lineage(leaderLacksStart[me] = false);
     promised[me] = 0; ahead[me] = 0; behind[me] = 0; entered[me] = 0
 }
 
@@ -234,13 +247,14 @@ inline countLoss() { losses = (LOSSES == ANY -> 1 : losses + 1) }
 inline loseDisk() {
     countLoss(); loss[me] = EMPTY; marker[me] = false; note(served[me] = false; seen[me] = false);
     log[me] = 0; oldFiles[me] = 0; current[me] = 0; accepted[me] = 0; id[me] = 0;
-    list[me] = 0; edited(leaderList[me] = 0)
+    list[me] = 0; edited(leaderList[me] = 0); sessions(lossEpoch[me] = 0);
+    lineage(lacksStart[me] = false; hasSnapshot[me] = false)
 }
 
 /* The member sets its files aside, and loses its position. Its member list survives. */
 inline findDamage() {
     countLoss(); loss[me] = DAMAGED; note(served[me] = false; seen[me] = false);
-    oldFiles[me] = oldFiles[me] | log[me]; log[me] = 0; current[me] = 0;
+    oldFiles[me] = oldFiles[me] | log[me]; log[me] = 0; current[me] = 0; sessions(lossEpoch[me] = 0);
 #ifdef WITHOUT_ASSUMPTION_ID
     id[me] = 0
 #endif
@@ -308,7 +322,11 @@ end:
             (mayRise(newestEpoch) || !needsClock(me)) -> endGathering() }
         :: d_step { stage[me] == INVITING && has(promised[me], me) && hasBasis(me, counted(me)) &&
             assumptionsHold(me, promised[me]) -> endInviting() }
-        :: d_step { mayPropose -> propose() }
+        :: d_step { mayServe -> propose() }
+#ifdef SESSIONS
+        :: d_step { mayPropose && owesEnding(me) ->
+            checkEnding(me); propose(); add(endings, writes); printf("#%d ends all sessions with it\n", me) }
+#endif
 
         /* Notes. The commit point is not fsynced, so a crash may lose it. */
 #ifdef NOTES
@@ -348,6 +366,15 @@ end:
         :: d_step { mayLose && leader[me] == NOBODY && !isBlank(me) ->
             findDamage(); accepted[me] = 0; printf("#%d finds damage, also in acceptedEpoch\n", me) }
 #endif
+#ifdef LINEAGE
+        /* Damage leaves a trace: the member that loses its lineage does not lose a log file too. */
+        :: d_step { mayLose && leader[me] == NOBODY && condition(me) == COMPLETE && !lacksStart[me] ->
+            countLoss(); lacksStart[me] = true; hasSnapshot[me] = true; marker[me] = true; loss[me] = EMPTY;
+            printf("#%d loses its lineage\n", me) }
+        :: d_step { mayLose && leader[me] == NOBODY && has(log[me], 1) && !hasSnapshot[me] ->
+            printf("#%d loses its older log file\n", me);
+            if :: lacksStart[me] -> countLoss(); remove(log[me], 1) :: else -> findDamage() fi }
+#endif
 #ifdef FOREIGN
         :: d_step { mayLose && leader[me] == NOBODY && !epochOf[FOREIGN_WRITE] && has(FOREIGN_HOSTS, me) ->
             loseDisk(); loss[me] = COMPLETE; id[me] = ALIEN;
@@ -365,7 +392,7 @@ end:
         d_step {
             busy = (isBusy(me) -> me : NOBODY);
             for (each : 0 .. MEMBERS - 1) { when(leader[each] == each, tally(each)) }
-            checkNoLoss();
+            checkNoLoss(); sessions(checkSessions());
 #ifdef SYMMETRY
             sortMembers();
 #endif

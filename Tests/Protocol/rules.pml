@@ -211,6 +211,28 @@
 #define counted(l) promised[l]
 #endif
 
+/* Rule 10: a loss ends all sessions. A leader owes that until its log has an ending from the last marked epoch or a
+   later one. It also takes the mark of a learner that has entered an epoch which it has missed. */
+#if !defined(SESSIONS) || defined(WITHOUT_RULE_10)
+#define owesEnding(l) false
+#elif defined(WITHOUT_RULE_10_SUCCESSOR)
+#define owesEnding(l) (leaderLoss[l] == epoch[l] && epochOf[last(history[l] & endings)] < leaderLoss[l])
+#else
+#define owesEnding(l) (epochOf[last(history[l] & endings)] < leaderLoss[l])
+#endif
+#ifdef WITHOUT_RULE_10_MISSED
+#define hasMissedMark(l, m) false
+#else
+#define hasMissedMark(l, m) (lossEpoch[m] > current[l])
+#endif
+
+/* Lineages: a learner that would store a shorter lineage than its own gets a snapshot. So does a recovering one. */
+#ifdef WITHOUT_LINEAGE_SNAPSHOT
+#define needsSnapshot(m, l) (condition(m) != COMPLETE)
+#else
+#define needsSnapshot(m, l) (condition(m) != COMPLETE || leaderLacksStart[l] && !lacksStart[m])
+#endif
+
 /* The assumptions. The search leaves out a run only where a candidate would end gathering or inviting against one
    of those below.
    "Damage leaves a trace" is in the faults: none of them rolls a disk back, and damage spares the history id unless

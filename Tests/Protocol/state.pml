@@ -24,7 +24,9 @@
    FOREIGN       one disk may be swapped for that of another ensemble, which has reached this epoch
    FOREIGN_EMPTY that disk has no transaction
    FOREIGN_LIST  the voters in the member list on that disk
-   FOREIGN_HOSTS the members that may get that disk; the voters of its list by default */
+   FOREIGN_HOSTS the members that may get that disk; the voters of its list by default
+   SESSIONS      the first write opens a session, and a later one may end all sessions; clients write only in epoch 1
+   LINEAGE       a member may lose its lineage, or the older log file that has the first write */
 #ifndef FOREIGN_HOSTS
 #define FOREIGN_HOSTS votersOf(0, FOREIGN_WRITE)
 #endif
@@ -139,6 +141,24 @@ bool seen[MEMBERS];           /* the line in `recovering` that says that it has 
 #define hasServed(m) false
 #define hasSeenData(m) false
 #define note(assignment) skip
+#endif
+
+#ifdef SESSIONS
+byte lossEpoch[MEMBERS];      /* the last marked epoch of its lineage */
+byte leaderLoss[MEMBERS];     /* the same in a leader's memory, with the marks that its learners have reported */
+byte endings;                 /* the writes that end all sessions */
+#define sessions(assignment) assignment
+#else
+#define sessions(assignment) skip
+#endif
+
+#ifdef LINEAGE
+bool lacksStart[MEMBERS];     /* its lineage does not reach back to the first write */
+bool leaderLacksStart[MEMBERS];
+bool hasSnapshot[MEMBERS];    /* a snapshot has the first write, so that its log file no longer matters */
+#define lineage(assignment) assignment
+#else
+#define lineage(assignment) skip
 #endif
 
 /* A learner's link */
