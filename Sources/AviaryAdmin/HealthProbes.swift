@@ -78,6 +78,7 @@ extension ServerCore {
     }
 
     fileprivate var reasonNotToServe: String {
+        if isEndingSessions { return "the leader is ending all sessions after a possible loss" }
         if role != .looking { return "the leader serves no clients (leaderServes=no)" }
         if isWaitingForDisk { return "this member's disk has not caught up" }
         if isExcluded { return "this member's data conflicts with the leader's; see its log" }

@@ -84,6 +84,8 @@ package struct StepEffects: ~Copyable, Sendable {
         case connectionEnded(EndedConnection)
         /// The session's client sent nothing for longer than the session timeout.
         case sessionExpired(SessionID, timeoutMilliseconds: Int32)
+        /// This leader ends all sessions, because committed writes may have been lost.
+        case endingSessions(count: Int)
         case roleChanged(QuorumPeer.Role)
         case quorum(QuorumPeer.Report)
         case readOnlyBegun

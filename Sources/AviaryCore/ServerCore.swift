@@ -15,6 +15,10 @@ package struct ServerCore: ~Copyable, Sendable {
     var connections: ConnectionTable
     var sessions: SessionLifecycle
     var holder = ConnectionHolder()
+    var sessionEnding: SessionEnding?
+    /// If this server runs standalone on a member's data: the zxid after which that member's ensemble
+    /// may have committed writes.
+    package var standaloneLossPoint: Zxid?
     var pipeline: WritePipeline
     var authenticator: Authenticator
     var learnerTreeLimits = LearnerTreeLimits()
@@ -166,6 +170,7 @@ package struct ServerCore: ~Copyable, Sendable {
         // These propose, so they come after the peer's effects, which they would otherwise overtake.
         // A new leader first tells its learners that it serves, and proposes in a later step.
         reviewExpiryPause()
+        if isSessionEndingDue, wasServing { continueEndingSessions() }
         if holder.stage == .settled, wasServing { resumeHeld() }
         if learnerWindows.waitingCount > 0 { takeWaitingRequests() }
     }
@@ -197,7 +202,7 @@ package struct ServerCore: ~Copyable, Sendable {
     /// When the driver is to send `deadlinePassed`, in monotonic milliseconds.
     package var deadline: Int64 {
         // Work that is done in slices goes on at once.
-        let hasSliceLeft = !tree.unfreed.isEmpty || holder.stage == .settled
+        let hasSliceLeft = !tree.unfreed.isEmpty || holder.stage == .settled || isSessionEndingDue
         let soon = hasSliceLeft ? now.monotonicMilliseconds + 1 : .max
         let quorum = min(
             min(peer.deadline?.milliseconds ?? .max, readOnlyFrom ?? .max), holdDeadline)

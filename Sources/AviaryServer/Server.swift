@@ -61,13 +61,14 @@ package struct Server: Sendable {
         }
 
         let loops = try ServerLoops(clientCount: loopCount)
-        let core = ServerCore(
+        var core = ServerCore(
             settings: configuration.settingsForThisMachine,
             tree: data.tree,
             authentication: inputs.authentication,
             topology: configuration.topology(recovered: data.recovered),
             storedSupporters: data.supporters, randomSeed: .random(in: 1...UInt64.max),
             at: Clock.now)
+        core.standaloneLossPoint = data.lossPoint
         let disk = DiskThreads(
             locks: data.locks, log: data.log, snapshots: data.snapshots, member: data.member,
             configuration, statistics: data.statistics, logger: logger

@@ -441,6 +441,10 @@ final class ServerDriver: Sendable {
             clientReports.withLock {
                 $0.logExpiry(of: session, timeoutMilliseconds: timeout, to: logger, at: now)
             }
+        case .endingSessions(let count):
+            logger.notice(
+                "ending all sessions, since their clients may have seen writes that are lost",
+                metadata: ["sessions": "\(count)"])
         case .audited(let entry): auditLog?.write(entry, for: self)
         case .loginFailed(let attempt, let isThrottled):
             let user = attempt.user.bytes.isEmpty ? "" : ", user: \(attempt.user)"

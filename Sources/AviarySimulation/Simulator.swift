@@ -36,6 +36,7 @@ package final class Simulator {
     var hadOtherHistory = false
     /// The nonce of the first epoch of the history that was served last.
     var origin: UInt64?
+    var losses = LossChecker()
     var statistics = SimulationStatistics()
     private(set) var eventCount = 0
 

@@ -20,6 +20,9 @@ extension QuorumPeer {
         package var leaderVoters: [ServerID] = []
         /// The voters whose data an operator has declared lost, until this member enters an epoch.
         package var lostVoters: [ServerID] = []
+        /// Whether this server made its last writes alone, as a standalone server or the only voter,
+        /// and has entered no epoch since it was given other voters.
+        package var wasAlone = false
 
         package init(lastZxid: Zxid) {
             self.lastZxid = lastZxid

@@ -241,6 +241,14 @@ package struct QuorumPeer: ~Copyable, Sendable {
             searchLimit: wasSilent && settings.holdsConnections ? settings.searchLimit : 0)
     }
 
+    /// The latest epoch of this member's history that follows a possible loss of writes; 0 if there is
+    /// none. No session from before that epoch may be served again.
+    package var lossEpoch: Int64 {
+        let epoch = durable.lineage.lossEpoch
+        let isIgnored = !applies(.lossMark) || epoch != phase.epoch && !applies(.lossSuccession)
+        return isIgnored ? 0 : epoch
+    }
+
     /// Whether a leader has answered this learner, or a quorum has connected to this leader.
     package var hasFoundLeader: Bool {
         if let stage = phase.learner?.stage { return stage != .connecting && stage != .introduced }

@@ -86,10 +86,10 @@ package struct QuorumSettings: Hashable, Sendable {
     }
 
     /// The nonce for an epoch: never 0, and unique to this leader; see `Lineage`.
-    func nonce(of epoch: Int64) -> UInt64 {
+    func nonce(of epoch: Int64, followsLoss: Bool = false) -> UInt64 {
         var nonce = incarnation ^ UInt64(bitPattern: epoch &* 0x9e37_79b9)
         nonce ^= UInt64(bitPattern: server.rawValue) << 56
-        return Lineage.Epoch.nonce(nonce &* 0x2545_f491_4f6c_dd1d)
+        return Lineage.Epoch.nonce(nonce &* 0x2545_f491_4f6c_dd1d, followsLoss: followsLoss)
     }
 
     /// How many elections a member is assumed to have missed at most, if no voter remembers them.
@@ -125,4 +125,6 @@ package enum Safeguard: Hashable, Sendable {
     /// Planned work: an optional election needs fit voters, and a drain answers what it has taken.
     case fitness, drainReplies
     case masterOrder
+    /// Rule 10: sessions end after a loss, also if another leader has to end them.
+    case lossMark, lossSuccession
 }

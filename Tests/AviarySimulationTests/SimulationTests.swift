@@ -61,7 +61,7 @@ struct SimulationTests {
             .readOnlySessions, .diskFaults, .endsWithoutList, .foreignDisks, .dataSetAside,
             .historiesGivenUp, .repairs, .interventions, .rollbacks, .lossesOfEveryCopy,
             .lossesToOtherHistories, .lossesByFounding, .lossesByRollback, .keeperRequests,
-            .listsEdited, .treesReloaded, .writesBesideSlowDisk,
+            .listsEdited, .treesReloaded, .writesBesideSlowDisk, .sessionsEndedByLoss,
         ]
         return rare.contains(count)
     }
@@ -84,7 +84,7 @@ struct SimulationTests {
         arguments: Sabotage.allCases.filter {
             ![
                 .listsAllEphemerals, .keepsOldLog, .forgetsLeaderList, .holdsLocalWrites,
-                .handsOverBlindly, .drainsWithoutReplies, .dialsSilentMasters,
+                .handsOverBlindly, .drainsWithoutReplies, .dialsSilentMasters, .forgetsLosses,
             ].contains($0)
         })
     func `an injected bug is detected within 1,000 seeds`(sabotage: Sabotage) throws {

@@ -8,9 +8,9 @@ GROUPS = {
         javashell kazoo kazoo_suite long_steps machines memory_budget memory_limit memory_shortage next_release
         recipes service_faults tenants uploads wire zkcli""",
     "ensembles": """campaign_interrupts disk distances ensemble ensemble_faults ensemble_mixed ensemble_modes failover
-        guarantees health healing histories interop large_and_slow large_site lost_data membership mixed_bulk_load
-        mixed_checker observers reconfig releases repair roundtrip short_campaigns slow_disks smoke
-        torture_checkers torture_clients drain release_comparison seeds_campaign session_secrets""",
+        guarantees health healing histories interop large_and_slow large_site lost_data lost_sessions membership
+        mixed_bulk_load mixed_checker observers reconfig releases repair roundtrip short_campaigns slow_disks
+        smoke torture_checkers torture_clients drain release_comparison seeds_campaign session_secrets""",
     "tls": """certificate_commands certificate_files chains exposure herds init init_clients lifecycle member_security
         client_addresses client_expiry tls_clients tls_records isolation""",
     "kerberos": "kerberos kerberos_members login_files",

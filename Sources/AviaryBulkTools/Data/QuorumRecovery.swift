@@ -12,7 +12,8 @@ import Zab
 /// The new membership's version is in a higher epoch than the lost members can have reached. As a
 /// result, neither the old membership nor an old `zoo.cfg` overrides the new membership, and
 /// clients that have seen the lost members' transactions are not rejected. A new history id keeps
-/// the lost members from joining the survivor if they return.
+/// the lost members from joining the survivor if they return. The lost voters are recorded, so that
+/// the survivor ends all sessions before it serves.
 struct QuorumRecovery: ~Copyable {
     let survivor: EnsembleConfiguration.Member
     /// All other members, including the members of an uncommitted reconfiguration.
@@ -159,7 +160,10 @@ struct QuorumRecovery: ~Copyable {
             try LineageFile.save(LogSummary(last: lastZxid, committed: lastZxid), in: &files)
         }
         try HistoryFile.save(HistoryID(value: .random(in: 1 ... .max)), in: &files)
-        let names = EpochFiles.names + [EpochFiles.member, LineageFile.name, HistoryFile.name]
+        let lost = ServerListFile.lostVoters.valid(in: current)
+        try lost.save(others.filter { !$0.isObserver }.map(\.id), in: &files)
+        let names =
+            EpochFiles.names + [EpochFiles.member, LineageFile.name, HistoryFile.name, lost.name]
         try owner.take(names.map { "\(directory)/\($0)" })
         var forced = membership
         forced.update(

@@ -11,7 +11,8 @@ struct RecoverQuorumCommand: AsyncParsableCommand {
         abstract: "Make a stopped member the only voter, after a majority is lost for good.",
         discussion: """
             Use this only if the lost members can never return with their data: if they did, they \
-            could elect a second leader. Writes that only they had are lost. Sessions continue.
+            could elect a second leader. Writes that only they had are lost, so the member ends \
+            all sessions before it serves.
 
             Stop all surviving members, and run the command on one of them, the one with the highest \
             last zxid in `aviary data verify`. Do not choose a member that was restored on its own: its zxid \
@@ -20,8 +21,8 @@ struct RecoverQuorumCommand: AsyncParsableCommand {
             raises the epoch, and sets reconfigEnabled=true and standaloneEnabled=false in zoo.cfg.
 
             If no member has intact data, --salvage accepts one that is damaged or still recovering. \
-            It keeps all transactions up to the first unreadable one, lists what it gives up, closes \
-            all sessions, and sets the old files aside. Compare --salvage --dry-run on all members, \
+            It keeps all transactions up to the first unreadable one, lists what it gives up, \
+            and sets the old files aside. Compare --salvage --dry-run on all members, \
             and choose the highest last zxid.
 
             Then start this member, and add others with `aviary ensemble add`. Run `aviary data \
@@ -105,7 +106,11 @@ struct RecoverQuorumCommand: AsyncParsableCommand {
         }
         output.line(output.good("server \(id) \(dryRun ? "would be" : "is") the only voter"))
         output.line("  last zxid  \(recovery.lastZxid); later writes are lost")
-        if let salvaged = recovery.salvaged { report(salvaged, output) }
+        if let salvaged = recovery.salvaged {
+            report(salvaged, output)
+        } else if recovery.others.contains(where: { !$0.isObserver }) {
+            output.line("  gives up   all sessions, when this server starts")
+        }
         for member in recovery.others {
             output.line("  removes    server \(member.id) at \(member.addresses[0].host)")
         }

@@ -25,13 +25,15 @@ struct LearnerWindows: Sendable {
     private let limit: Int
     private var windows: [Window] = []
     private(set) var waitingCount = 0
+    /// Whether all windows are closed.
+    var isPaused = false
 
     init(limit: Int) { self.limit = limit }
 
     /// Whether a learner's next message may be taken now, without overtaking any that wait.
     mutating func isOpen(_ link: LinkID, committed: Zxid) -> Bool {
         let index = index(of: link)
-        return windows[index].waiting.isEmpty
+        return !isPaused && windows[index].waiting.isEmpty
             && windows[index].isOpen(limit: limit, committed: committed)
     }
 
@@ -51,6 +53,7 @@ struct LearnerWindows: Sendable {
 
     /// The next waiting message whose window is open.
     mutating func next(committed: Zxid) -> (message: LearnerMessage, link: LinkID)? {
+        if isPaused { return nil }
         for index in windows.indices where !windows[index].waiting.isEmpty {
             guard windows[index].isOpen(limit: limit, committed: committed) else { continue }
             let next = (windows[index].waiting.removeFirst(), windows[index].link)

@@ -50,7 +50,7 @@ extension ServerCore {
 
     package var servesClients: Bool {
         switch peer.role {
-        case .leading: settings.leaderServes
+        case .leading: settings.leaderServes && !isEndingSessions
         case .following, .observing: true
         case .looking: isReadOnly
         }
@@ -187,6 +187,7 @@ extension ServerCore {
         forwarded = ForwardedRequests()
         feedSync = FeedSync()
         learnerWindows.removeAll()
+        sessionEnding = nil
         connections.tenants.forgetProposals(upTo: Zxid(.max))
         database.tree.countEphemerals(
             for: role == .looking ? SubtreeTenants() : connections.tenants.subtrees)
@@ -196,6 +197,7 @@ extension ServerCore {
         case .leading:
             reaper = ContainerReaper(settings: settings, at: now)
             context.effects.notices += tree.sequenceWarnings
+            endSessionsIfWritesWereLost()
         case .following, .observing: break
         }
         if let leaderID {

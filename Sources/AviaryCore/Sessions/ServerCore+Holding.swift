@@ -35,6 +35,7 @@ extension ServerCore {
     /// Call when this member serves again.
     mutating func reclaimHeld() {
         if holder.all(in: connections).isEmpty, holder.closing.isEmpty { return holder.end() }
+        guard peer.lossEpoch <= holder.epoch else { return abandonClients(.sessionGone) }
         guard servesClients else { return abandonClients(.notServing) }
         guard peer.hasAllMoves(since: holder.epoch) else { return abandonClients(.unsupported) }
         holder.beginReclaiming()

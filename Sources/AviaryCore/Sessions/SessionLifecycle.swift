@@ -8,7 +8,11 @@ struct SessionLifecycle: ~Copyable, Sendable {
     /// The work limit for one slice of session expiries, measured in ephemeral nodes. It amounts to
     /// a few milliseconds.
     static let expirySliceWork = 2048
-    private static let workPerExpiry = 4
+
+    /// A session's share of `expirySliceWork`.
+    static func work(ofEnding id: SessionID, in tree: borrowing DataTree) -> Int {
+        4 + (tree.ephemerals[id]?.count ?? 0)
+    }
 
     /// How this server serves clients.
     enum Mode: Equatable {
@@ -397,7 +401,7 @@ struct SessionLifecycle: ~Copyable, Sendable {
         if tracker.hasOverdue, tree.lastProcessedZxid < expiryBarrier { return nil }
         var (slice, work) = ([SessionID](), 0)
         while work < Self.expirySliceWork, let id = tracker.popExpired(at: now) {
-            work += Self.workPerExpiry + (tree.ephemerals[id]?.count ?? 0)
+            work += Self.work(ofEnding: id, in: tree)
             slice.append(id)
         }
         return slice

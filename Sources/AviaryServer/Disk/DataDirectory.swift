@@ -25,6 +25,8 @@ struct DataDirectory: ~Copyable {
     /// The additional files of an ensemble member; nil in a standalone server.
     let member: MemberFiles?
     let recovered: QuorumPeer.Recovered
+    /// See `ServerCore.standaloneLossPoint`.
+    let lossPoint: Zxid?
     /// The ensemble membership at startup; nil in a standalone server.
     let membership: StoredMembership?
     /// The members known to support Keeper's extensions.
@@ -119,13 +121,12 @@ struct DataDirectory: ~Copyable {
         var recovery = Recovery(configuration.recoverySettings())
         let tree: DataTree
         if var member = startup {
-            try dataFiles.removeDurably([NewestLog.fileName, NewestLog.formerFileName])
             tree = try member.recover(snapshots: &dataFiles, logs: &logFiles)
+            try dataFiles.removeDurably([NewestLog.fileName, NewestLog.formerFileName])
             (startup, recovery) = (member, member.recovery)
             notes += member.notes
         } else {
-            try configuration.checkStandaloneStart(on: StoredMembership.load(from: dataFiles))
-            tree = try Self.recoverAlone(&recovery, &dataFiles, logs: &logFiles, &notes)
+            tree = try Self.recoverAlone(configuration, &recovery, &dataFiles, &logFiles, &notes)
             if !hadLogDirectory, !recovery.isNew, try !SelfContainedMark.exists(in: dataFiles) {
                 notes.warning(
                     "\(logFiles.directory) did not exist, so the server starts from its snapshot alone; if it has "
@@ -133,6 +134,7 @@ struct DataDirectory: ~Copyable {
             }
         }
         try Self.removeBackupMark(in: &dataFiles, &notes)
+        let lossPoint = try StandaloneInterlude.lossPoint(of: tree, in: dataFiles)
         var statistics = DiskStatistics()
         statistics.recoveryTime.add(Clock.now.monotonicMilliseconds - start)
         statistics.transactionsLoaded.add(Int64(recovery.replayed))
@@ -162,6 +164,7 @@ struct DataDirectory: ~Copyable {
         }
         membership = startup?.membership
         self.supporters = supporters
+        self.lossPoint = lossPoint
         self.member = member
         log = TransactionLog(
             files: logFiles, preallocateBytes: Self.preallocation(configuration, &notes),
@@ -177,16 +180,17 @@ struct DataDirectory: ~Copyable {
     }
 
     private static func recoverAlone(
-        _ recovery: inout Recovery, _ files: inout PosixFiles, logs logFiles: inout PosixFiles,
-        _ notes: inout [StartupNote]
+        _ configuration: ServerConfiguration, _ recovery: inout Recovery, _ files: inout PosixFiles,
+        _ logFiles: inout PosixFiles, _ notes: inout [StartupNote]
     ) throws(StorageError) -> DataTree {
+        try configuration.checkStandaloneStart(on: StoredMembership.load(from: files))
         try Repair.checkNoneIsUnfinished(in: files)
         let tree = try recovery.recover(snapshots: &files, logs: &logFiles)
 
         // Recovery may have removed an empty log, and another server may have added some.
         try NewestLog.save(upTo: tree.lastProcessedZxid, of: logFiles, in: &files)
         try files.removeDurably([NewestLog.formerFileName])
-        try StandaloneInterlude.begin(after: tree.lastProcessedZxid, in: &files, &notes)
+        try StandaloneInterlude.begin(with: tree, on: configuration.core.server, in: &files, &notes)
         return tree
     }
 

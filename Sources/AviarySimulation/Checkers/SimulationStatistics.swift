@@ -66,6 +66,7 @@ package struct SimulationStatistics: Hashable, Sendable {
         case sessionsMade
         case sessionsClosed
         case sessionsExpired
+        case sessionsEndedByLoss
         case sessionsRefused
         /// Session closes that omit their ephemerals, because the list would be too long for a
         /// server to read.

@@ -13,17 +13,20 @@ extension Simulator {
         if proposal.zxid.counter == knobs.endOfEpoch - 1 { statistics[.epochsUsedUp] += 1 }
     }
 
-    /// Checks a proposal that closes a session, in case it is an expiry.
+    /// Checks what a proposal means for sessions.
     private func observeEnd(_ proposal: Proposal, by server: LiveServer) {
         var reader = JuteReader(proposal.bytes.readableBytesSpan)
         guard let entry = try? LogEntry(from: &reader) else { return }
         let header = entry.header
         note("\(members[server.member].id) proposes \(header.words)")
-        guard header.type == .closeSession else { return }
+        guard header.type == .closeSession else { return checkServing(header, by: server) }
         if unreadableEnd(entry) != nil { statistics[.endsWithoutList] += 1 }
         contract.ended(header.session)
-        if header.cxid == 0 {
-            server.expired.insert(header.session)
+        guard header.cxid == 0 else { return }
+        server.expired.insert(header.session)
+        if server.isEndingSessions, server.silenceAtExpiry[header.session] == nil {
+            checkEndAfterLoss(of: header.session, by: server)
+        } else {
             checkExpiry(of: header.session, by: server)
         }
     }
@@ -31,6 +34,7 @@ extension Simulator {
     /// Runs after each step.
     func observe(_ server: LiveServer, _ before: QuorumPeer.Role) {
         let role = server.core.role
+        server.isEndingSessions = server.core.isEndingSessions
         if role == .leading && before != .leading { establish(server) }
         // Transactions that the server applied in this step, before it stopped serving, were
         // committed.
@@ -56,6 +60,7 @@ extension Simulator {
         server.inherited.subtract(server.core.connectionViews.map(\.session))
         server.expired = []
         statistics[.epochs] += 1
+        losses.noteEstablished(server.last.epoch)
         let before = checker.losses.count
         checker.established(server.last.epoch, by: server.member)
         for loss in checker.losses.dropFirst(before) { beginClientsAnew(after: loss) }

@@ -1,3 +1,4 @@
+import AviaryCore
 import AviaryWire
 import NIOCore
 
@@ -105,6 +106,7 @@ struct TreeModel {
         let header = entry.header
         if case .error = entry.txn { return nil }
         if header.type == .deleteContainer { return apply(entry.txn, header) }
+        if case .setData(ReservedPath.zookeeper, _, _) = entry.txn { return nil }
         if case .createSession(let timeout) = entry.txn {
             if sessions[header.session] != nil {
                 return (.writtenOnce, "session \(header.session) is made twice")

@@ -54,6 +54,10 @@ package struct Violation: Hashable, Sendable {
         case ephemeralsLiveWithSession = "EphemeralsLiveWithSession"
         case sequenceNumbersAreNew = "SequenceNumbersAreNew"
         case expiredOnlyIfSilent = "ExpiredOnlyIfSilent"
+        /// After a report of possible loss, a leader ends all earlier sessions before it serves anybody.
+        case lossEndsSessions = "LossEndsSessions"
+        /// A leader ends a session for a loss only if one was reported after the session began.
+        case endedOnlyAfterLoss = "EndedOnlyAfterLoss"
         case readOnlyChangesNothing = "ReadOnlyChangesNothing"
         case refusedOnlyIfEnded = "RefusedOnlyIfEnded"
         /// With `acl.inherit`, a create has its parent's ACL exactly where it asked for the default.

@@ -57,6 +57,8 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     case handsOverBlindly = "hands-over-blindly"
     case drainsWithoutReplies = "drains-without-replies"
     case dialsSilentMasters = "dials-silent-masters"
+    case keepsSessions = "keeps-sessions"
+    case forgetsLosses = "forgets-losses"
 
     /// The rules of the protocol that this bug turns off.
     var safeguards: Set<Safeguard> {
@@ -78,6 +80,8 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .handsOverBlindly: [.fitness]
         case .drainsWithoutReplies: [.drainReplies]
         case .dialsSilentMasters: [.masterOrder]
+        case .keepsSessions: [.lossMark]
+        case .forgetsLosses: [.lossSuccession]
         default: []
         }
     }
@@ -134,6 +138,8 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .handsOverBlindly: "a leader hands over without asking whether the voters are fit"
         case .drainsWithoutReplies: "a stopping member closes connections with writes in flight"
         case .dialsSilentMasters: "an observer waits long for a master that has not voted"
+        case .keepsSessions: "a leader keeps the sessions although writes may be lost"
+        case .forgetsLosses: "a leader keeps the sessions that its predecessor had yet to end"
         case .holdsLocalWrites: "a member holds a local session that has writes in flight"
         case .forgetsLeaderList:
             "a member assumes that its last leader had the voters that its file has now"

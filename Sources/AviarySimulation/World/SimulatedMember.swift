@@ -180,6 +180,8 @@ final class LiveServer {
 
     /// Whether the server has reported that it will not follow the leader.
     var isExcluded = false
+    /// Whether it was ending all sessions when its current step began.
+    var isEndingSessions = false
 
     // For the checkers: the tree's zxid when its digest was last compared.
     var seen = Zxid.none

@@ -287,7 +287,7 @@ extension Simulator {
             checkUndisturbed(report, of: server)
         case .quotaExceeded, .roleChanged, .sequenceNumbers, .connectionEnded,
             .audited, .treeChanged, .loginFailed, .kerberosToken, .multiReadRefused,
-            .extensionsBlocked, .supportersChanged, .drainIncomplete:
+            .extensionsBlocked, .supportersChanged, .drainIncomplete, .endingSessions:
             break
         }
     }

@@ -48,6 +48,8 @@ package struct MemberStartup: Sendable {
     /// Whether this member's data has diverged from its ensemble while it ran alone, so that it
     /// must start a new history.
     private var beginsHistory = false
+    /// What an edit of the members means for the next election, if this startup is the first to see it.
+    private var edit: MemberEdit?
 
     package init(_ settings: Settings) {
         self.settings = settings
@@ -178,6 +180,38 @@ package struct MemberStartup: Sendable {
             )
         }
         if beginsHistory { recovered.history = HistoryID(value: nonce) }
+        try noteEdit(since: stored, in: files)
+    }
+
+    /// Compares the voters that this member starts with to those that made its last writes.
+    private mutating func noteEdit<Files: FileSystem & ~Copyable>(
+        since stored: StoredMembership?, in files: borrowing Files
+    ) throws(StorageError) {
+        let names = try files.list().map(\.name)
+        let wasNeverMember =
+            names.contains(NewestLog.fileName) && !names.contains(EpochFiles.member)
+        let former: QuorumVerifier?
+        if try StandaloneInterlude.hasWritten(upTo: recovered.lastZxid, in: files) || wasNeverMember
+        {
+            former = QuorumVerifier(majorityOf: [settings.server])
+        } else if settings.mayReconfigure {
+            // A list with a version comes from the ensemble, and only one without from an edit.
+            former = membership.committed.version == .zero ? stored?.committed.verifier : nil
+        } else {
+            let voters = recovered.leaderVoters
+            former = voters.isEmpty ? nil : QuorumVerifier(majorityOf: voters)
+        }
+        edit = former.flatMap {
+            MemberEdit(from: $0, to: membership.committed.voters, on: settings.server)
+        }
+
+        let record = ServerListFile.soleVoter.valid(in: recovered.currentEpoch).load(in: files)
+        recovered.wasAlone = edit == .leavesSolitude || record == [settings.server]
+        guard case .removesQuorum(let removed) = edit else { return }
+        recovered.lostVoters = Set(recovered.lostVoters).union(removed).sorted()
+        notes.notice(
+            "zoo.cfg no longer lists a quorum of the former voters, which may have later writes; "
+                + "if this member leads, it ends all sessions")
     }
 
     private mutating func condition<Files: FileSystem & ~Copyable>(
@@ -325,6 +359,15 @@ package struct MemberStartup: Sendable {
     /// reaches the same decision.
     private func store<Files: FileSystem & ~Copyable>(in files: inout Files) throws(StorageError) {
         if recovered.condition.isRecovering { try RecoveringFile.write(in: &files) }
+        switch edit {
+        case .leavesSolitude:
+            try ServerListFile.soleVoter.valid(in: recovered.currentEpoch)
+                .save([settings.server], in: &files)
+        case .removesQuorum:
+            try ServerListFile.lostVoters.valid(in: recovered.currentEpoch)
+                .save(recovered.lostVoters, in: &files)
+        case nil: break
+        }
         try EpochFiles.save(
             accepted: recovered.acceptedEpoch, current: recovered.currentEpoch, in: &files)
         if beginsHistory, let history = recovered.history {

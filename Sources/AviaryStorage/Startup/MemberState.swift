@@ -37,6 +37,7 @@ package struct MemberState: Sendable {
         try files.removeDurably([StandaloneInterlude.name])
         try files.removeDurably([
             RecoveringFile.name, Repair.marker, TornBatch.marker, ServerListFile.lostVoters.name,
+            ServerListFile.soleVoter.name,
         ])
         repair = nil
     }

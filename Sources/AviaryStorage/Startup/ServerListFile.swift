@@ -6,8 +6,11 @@ package struct ServerListFile: Sendable {
     package static let supporters = ServerListFile(name: "keeper-extensions")
     /// See `LogSummary.leaderVoters`.
     package static let leaderVoters = ServerListFile(name: "leader-voters")
-    /// The voters whose data an operator has declared lost with `aviary data accept-loss`.
+    /// The voters whose data an operator has declared lost with `aviary data accept-loss`, or has given
+    /// up by removing a quorum of them.
     package static let lostVoters = ServerListFile(name: "lost-voters")
+    /// This server's id, if it `Recovered.wasAlone`.
+    package static let soleVoter = ServerListFile(name: "sole-voter")
 
     package let name: String
     /// Covered by the checksum, but not stored.

@@ -1,18 +1,31 @@
+package import AviaryCore
 package import AviaryWire
+import Zab
 
 /// Tracks the use of an ensemble member's data by a standalone server. The standalone server
 /// continues numbering transactions in the member's epoch, so its zxids collide with the
-/// ensemble's. The file `standalone` holds the last zxid before the standalone server started.
+/// ensemble's. The file `standalone` holds the last zxid before the standalone server started,
+/// and the word `loss` if the sessions of that time have to end.
 package enum StandaloneInterlude {
     static let name = "standalone"
     private static let maximumByteCount = 32
 
+    private static let lossMark = " loss"
+
     /// To be called before a standalone server writes.
     package static func begin<Files: FileSystem & ~Copyable>(
-        after last: Zxid, in files: inout Files, _ notes: inout [StartupNote]
+        with tree: borrowing DataTree, on server: ServerID, in files: inout Files,
+        _ notes: inout [StartupNote]
     ) throws(StorageError) {
         guard try files.contains(EpochFiles.member) else { return }
-        if try !files.contains(name) { try files.replace(name, with: last.hexadecimal) }
+        let last = tree.lastProcessedZxid
+        if try !files.contains(name) {
+            // Without sessions nothing needs to be written, so the member can still rejoin as it is.
+            let hasSessions = !tree.sessions.isEmpty
+            let mustEndSessions = try leavesQuorum(server, in: files) && hasSessions
+            try files.replace(name, with: last.hexadecimal + (mustEndSessions ? lossMark : ""))
+        }
+
         // A restore writes a member's files, in case the data is for one, with a single late epoch. A
         // member that runs on them adds the next, and a new ensemble begins with epoch 1.
         if let summary = try LineageFile.load(last: last, in: files), summary.committed.beginsEpoch,
@@ -23,6 +36,29 @@ package enum StandaloneInterlude {
         notes.warning(
             "running standalone on the data of an ensemble's member; after any write it can rejoin only without its data"
         )
+    }
+
+    /// Whether the member's other voters may have committed writes without it.
+    private static func leavesQuorum<Files: FileSystem & ~Copyable>(
+        _ server: ServerID, in files: borrowing Files
+    ) throws(StorageError) -> Bool {
+        let recorded = ServerListFile.leaderVoters.load(in: files) ?? []
+        let stored = try StoredMembership.load(from: files)
+        let voters = recorded.isEmpty ? stored?.latest.voters ?? [] : recorded
+        if voters.isEmpty { return false }
+        return MemberEdit(from: QuorumVerifier(majorityOf: voters), to: [server], on: server) != nil
+    }
+
+    /// The zxid after which the ensemble may have committed writes that this server lacks; nil if it has
+    /// no session from before them. A later epoch comes from a restore, which has ended all sessions.
+    package static func lossPoint<Files: FileSystem & ~Copyable>(
+        of tree: borrowing DataTree, in files: borrowing Files
+    ) throws(StorageError) -> Zxid? {
+        guard let text = try files.text(of: name, limit: maximumByteCount),
+            text.hasSuffix(lossMark),
+            let number = Int64(text.dropLast(lossMark.count), radix: 16)
+        else { return nil }
+        return Zxid(number).epoch == tree.lastProcessedZxid.epoch ? Zxid(number) : nil
     }
 
     /// Whether the files of a directory show no member of Aviary's since its last standalone server.

@@ -17,10 +17,18 @@ package struct Lineage: Hashable, Sendable {
             self.base = base
         }
 
+        /// The upper half of the nonce of an epoch that `followsLoss`. In the nonce, the mark is stored
+        /// and passed on even by members that do not know its meaning.
+        private static let lossMark: UInt64 = 0x1055_1055
+
+        /// Whether committed writes may be missing before this epoch (rule 10 of docs/protocol.md).
+        package var followsLoss: Bool { nonce >> 32 == Self.lossMark }
+
         /// Turns a random number into a nonce, avoiding 0 and a prefix that earlier releases use to
         /// flag an epoch.
-        package static func nonce(_ number: UInt64) -> UInt64 {
-            number >> 48 == 0xd0b7 ? ~number : max(1, number)
+        package static func nonce(_ number: UInt64, followsLoss: Bool = false) -> UInt64 {
+            if followsLoss { return lossMark << 32 | number >> 32 }
+            return number >> 48 == 0xd0b7 || number >> 32 == lossMark ? ~number : max(1, number)
         }
     }
 
@@ -32,6 +40,9 @@ package struct Lineage: Hashable, Sendable {
     package static let maximumCount = 64
 
     package init() {}
+
+    /// The latest epoch that follows a possible loss of writes; 0 if there is none.
+    package var lossEpoch: Int64 { epochs.last(where: \.followsLoss)?.number ?? 0 }
 
     /// - Precondition: the epoch is later than all existing ones.
     package mutating func append(_ epoch: Epoch) {

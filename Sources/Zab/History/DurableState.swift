@@ -36,6 +36,8 @@ struct DurableState: Sendable {
     private var leaderVoters: [ServerID]
     /// See `Recovered.lostVoters`.
     private var lostVoters: [ServerID]
+    /// See `Recovered.wasAlone`.
+    private(set) var wasAlone: Bool
     /// The last epoch in which this process has served.
     private(set) var servedEpoch: Int64?
     private let leaderTimeout: Int64
@@ -63,6 +65,7 @@ struct DurableState: Sendable {
         leaderVoters = recovered.leaderVoters
         condition = recovered.condition
         lostVoters = recovered.lostVoters
+        wasAlone = recovered.wasAlone
         leaderTimeout = settings.silenceLimit
         incarnation = settings.incarnation
         logsMoves = settings.holdsConnections
@@ -112,7 +115,9 @@ struct DurableState: Sendable {
     }
 
     /// Whether a marker on disk has to be removed once this member has entered an epoch.
-    var hasMarker: Bool { condition.isRecovering || condition == .torn || !lostVoters.isEmpty }
+    var hasMarker: Bool {
+        condition.isRecovering || condition == .torn || !lostVoters.isEmpty || wasAlone
+    }
 
     /// The summary of this member's log, as reported to other members.
     var summary: LogSummary {
@@ -351,6 +356,7 @@ struct DurableState: Sendable {
         if saving.isEntry {
             if condition != .suspect { condition = .complete }
             lostVoters = []
+            wasAlone = false
         }
         self.saving = nil
     }

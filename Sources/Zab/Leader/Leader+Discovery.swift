@@ -179,8 +179,8 @@ extension Leader {
         among present: Attendance, on basis: ElectionBasis, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        // Expanding a standalone server into an ensemble loses nothing: that server has data but
-        // has never entered an epoch, so no quorum can have written anything later.
+        // A standalone server has data but has never entered an epoch, so no quorum can have written
+        // anything later.
         let isLossy = basis == .bestSurvivor && (initialEpoch > 0 || initialZxid <= .zero)
         let isPartial = basis == .bootstrap && !present.absent.isEmpty
         if isLossy || isPartial {
@@ -188,17 +188,18 @@ extension Leader {
             epoch = max(epoch + QuorumSettings.maximumMissedElections, epochByClock)
         }
         if isPartial { effects.append(.report(.foundedWithout(present.absent))) }
-        // A freshly restored tree has no later writes that could have been lost.
-        if isLossy,
-            !initialZxid.beginsEpoch || initialZxid == .zero || durable.lineage.epochs.count > 1
-        {
-            effects.append(
-                .report(
-                    .writesMayBeLost(
-                        after: initialZxid, (present.voters(.recovering) + present.absent).sorted())
-                ))
+
+        let reportsLoss = isLossy && !hasOnlyCopy(durable)
+        if reportsLoss {
+            let servers = (present.voters(.recovering) + present.absent).sorted()
+            effects.append(.report(.writesMayBeLost(after: initialZxid, servers)))
         }
-        let nonce = settings.nonce(of: epoch)
+
+        // Rule 10. An empty tree has no sessions to end.
+        let followsLoss =
+            (reportsLoss || inheritsLoss(from: present, durable)) && initialZxid > .zero
+        let nonce = settings.nonce(of: epoch, followsLoss: followsLoss)
+
         // Use the latest lineage: a learner with the same log may have entered an epoch that this
         // server missed, and a third server may have served clients in that epoch.
         let summaries = present.present.compactMap(\.summary)
@@ -214,6 +215,27 @@ extension Leader {
             latestID(among: summaries, durable.summary)
             ?? (present.verifier.isQuorum(knowsIDs.map(\.id))
                 ? HistoryID(value: nonce, epoch: epoch) : nil)
+    }
+
+    /// Whether no other voter has had this server's data yet, so that none can have continued it. That
+    /// is so after a restore, and after it has run alone.
+    private func hasOnlyCopy(_ durable: borrowing DurableState) -> Bool {
+        let isRestored =
+            initialZxid > .zero && initialZxid.beginsEpoch && durable.lineage.epochs.count <= 1
+        return isRestored || durable.wasAlone
+    }
+
+    /// Whether a loss was accepted before this election, and this server's lineage does not show it
+    /// yet. Either an operator has removed a quorum of the voters, or a learner has entered an epoch
+    /// that this server missed.
+    private func inheritsLoss(from present: Attendance, _ durable: borrowing DurableState) -> Bool {
+        let hasRemovedQuorum = durable.summary.lostVoters.contains {
+            !present.verifier.voters.contains($0)
+        }
+        let hasMissedEpoch = present.present.contains {
+            $0.summary?.lineage.lossEpoch ?? 0 > initialEpoch
+        }
+        return hasRemovedQuorum || hasMissedEpoch
     }
 
     /// The history id of the voter that has entered the latest epoch. A voter that has missed an
