@@ -11,7 +11,7 @@ package enum ArgumentPasswords {
             let isPath = value.hasPrefix("/") || value.hasPrefix(".")
             if value.isEmpty || isPath { continue }
 
-            let shown = ConnectString.shown(String(value))
+            let shown = AddressText.hidingPassword(in: String(value))
             if shown != value { message = message.replacing(value, with: shown) }
         }
         return message

@@ -96,6 +96,7 @@ package struct Timestamp: Hashable, Sendable {
             let time = reader.timeOfDay(), let zone = reader.zone(), reader.isAtEnd
         else { return nil }
         milliseconds += time
+        if case .ahead(let offset) = zone, milliseconds < offset { return nil }
         return (Timestamp(milliseconds: milliseconds), zone)
     }
 
@@ -229,7 +230,7 @@ private struct DigitReader {
         guard isAhead || take("-") else { return name() }
         guard let hour = number(2) else { return nil }
         _ = take(":")
-        guard let minute = isAtEnd ? 0 : number(2) else { return nil }
+        guard let minute = isAtEnd ? 0 : number(2), hour < 24, minute < 60 else { return nil }
         let milliseconds = (hour * 60 + minute) * 60_000
         return .ahead(isAhead ? milliseconds : -milliseconds)
     }

@@ -133,7 +133,9 @@ struct TimeArgument: ExpressibleByArgument {
         case .ahead(let offset):
             self.time = Timestamp(milliseconds: time.milliseconds - offset)
         case .named(let name):
-            guard let offset = LocalTime.offset(whenShowing: time, in: name) else { return nil }
+            guard let offset = LocalTime.offset(whenShowing: time, in: name),
+                time.milliseconds >= offset
+            else { return nil }
             self.time = Timestamp(milliseconds: time.milliseconds - offset)
         }
         ignoredMinutes = ignored / 60_000

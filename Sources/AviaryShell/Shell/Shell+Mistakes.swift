@@ -5,7 +5,7 @@ import AviaryText
 /// Responses to typing mistakes. Scripts get zkCli.sh's output, and people get a short explanation.
 extension Shell {
     func unknownCommand(_ typed: String) -> ShellError {
-        let word = ConnectString.shown(typed)
+        let word = AddressText.hidingPassword(in: typed)
         let suggestion = Spelling.closest(to: word, in: Command.all.map(\.name))
             .map { "Did you mean '\($0)'?" }
         guard console.showsErrorsOnTerminal else {

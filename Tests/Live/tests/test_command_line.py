@@ -119,10 +119,20 @@ class Mistakes(ToolCase):
         self.assertNotIn("Did you mean", self.run_tool("frobnicate").stderr)
 
     def test_a_time_before_1970_is_refused(self):
-        for time in (-2**63, "1969-12-31"):
+        for time in (-2**63, "1969-12-31", "1970-01-01T00:30:00+01:00"):
             run = self.run_tool("restore", "backup", "data", f"--to-time={time}")
             self.assertEqual(2, run.returncode)
             self.assertIn("is invalid for '--to-time", run.stderr)
+
+    def test_a_mistyped_time_is_refused_and_repeated(self):
+        for time in ("2027-02-30T00:00:00Z", "11:54:18", "2027-01-01T00:00+25:00", "2027-01-01T00:00+01:60"):
+            run = self.run_tool("restore", "backup", "data", f"--to-time={time}")
+            self.assertEqual(2, run.returncode)
+            self.assertIn(f"'{time}' is invalid for '--to-time", run.stderr)
+
+    def test_the_earliest_time_and_the_largest_offset_are_accepted(self):
+        for time in ("1970-01-01T01:00:00+01:00", "2027-01-01T00:00-23:59"):
+            self.assertNotIn("is invalid", self.run_tool("restore", "backup", "data", f"--to-time={time}").stderr)
 
     def test_an_invalid_duration_is_refused(self):
         for duration in ("5x", "ms", "-1s", "nan", "infs", "99999d"):
