@@ -33,7 +33,7 @@ package struct EncryptionConfiguration: Sendable, Hashable {
     /// A host name or address; nil for all addresses.
     package var secureClientPortAddress: String?
     /// The value of `client.portUnification` as written; nil if it is not set.
-    package private(set) var statedClientPortUnification: Bool?
+    package var statedClientPortUnification: Bool?
     /// Whether members connect to each other with TLS.
     package var sslQuorum = false
     /// Whether the ports between members accept both TLS and plaintext.
@@ -72,8 +72,7 @@ package struct EncryptionConfiguration: Sendable, Hashable {
     /// Deviation: Apache's default is false. Curator replaces its connect string with the client
     /// addresses in the member lines, even if it uses TLS, and would then never reconnect.
     package var clientPortUnification: Bool {
-        get { statedClientPortUnification ?? (secureClientPort >= 0) }
-        set { statedClientPortUnification = newValue }
+        statedClientPortUnification ?? (secureClientPort >= 0)
     }
 
     package var isUsedByClients: Bool { secureClientPort >= 0 || clientPortUnification }

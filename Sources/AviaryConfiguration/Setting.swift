@@ -15,6 +15,8 @@ package enum Setting: Sendable {
     case interval(Field<Int64>)
     case fraction(Field<Double>)
     case boolean(Field<Bool>)
+    /// A flag that, if it is not set, behaves like neither of its values.
+    case optionalBoolean(Field<Bool?>)
     /// ZooKeeper parses some flags as `yes` and `no`, and treats `true` as no.
     case yesOrNo(Field<Bool>)
     /// Turns a protection off. As in ZooKeeper, only the exact spelling `yes` does.
@@ -104,6 +106,7 @@ package enum Setting: Sendable {
         case .interval(let field): IntervalText.text(milliseconds: configuration[keyPath: field])
         case .fraction(let field): "\(configuration[keyPath: field])"
         case .boolean(let field): "\(configuration[keyPath: field])"
+        case .optionalBoolean(let field): configuration[keyPath: field]?.description ?? ""
         case .yesOrNo(let field), .exactYes(let field): configuration[keyPath: field] ? "yes" : "no"
         case .text(let field), .directory(let field), .oneOf(let field, _):
             configuration[keyPath: field]

@@ -31,6 +31,7 @@ package struct EncryptionReview: Sendable {
         if configuration.ensemble != nil { _ = review(.members, clients: clients) }
         if configuration.admin.servesMetricsWithTLS { _ = review(.metrics) }
         addPorts()
+        addMemberLines()
         addIdentities()
     }
 
@@ -145,6 +146,19 @@ package struct EncryptionReview: Sendable {
                 "Apache would not start with secureClientPort alone; it needs serverCnxnFactory="
                     + "org.apache.zookeeper.server.NettyServerCnxnFactory")
         }
+    }
+
+    private mutating func addMemberLines() {
+        let encryption = configuration.encryption
+        guard encryption.isUsedByClients, !encryption.clientPortUnification,
+            let members = configuration.ensemble?.members,
+            members.contains(where: { $0.clientAddress != nil })
+        else { return }
+        add(
+            .clients, .note,
+            "Curator with TLS connects to the client ports in the member lines, where "
+                + "client.portUnification=false refuses TLS; remove that key, or take the ports out "
+                + "of the lines and then set clientPort")
     }
 
     private mutating func addIdentities() {

@@ -30,9 +30,10 @@ extension ConfigurationKey {
             "The address or name that `secureClientPort` binds.", default: "all addresses",
             example: "10.0.0.5")
         ConfigurationKey(
-            "client.portUnification", .boolean(\.encryption.clientPortUnification),
+            "client.portUnification", .optionalBoolean(\.encryption.statedClientPortUnification),
             "Whether `clientPort` also accepts TLS. Unless it is set, only on the addresses of `secureClientPort`, and on loopback.",
-            default: "true with `secureClientPort`", note: "Apache's default is false.")
+            default: "true with `secureClientPort`", example: "false",
+            note: "Apache's default is false.")
         ConfigurationKey(
             "sslQuorum", .boolean(\.encryption.sslQuorum),
             "Whether members connect to each other with TLS.")

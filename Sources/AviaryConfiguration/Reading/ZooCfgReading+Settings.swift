@@ -29,6 +29,8 @@ extension ZooCfgReading {
             configuration[keyPath: field] = value
         case .boolean(let field):
             configuration[keyPath: field] = try choice(entry, yes: "true", no: "false")
+        case .optionalBoolean(let field):
+            configuration[keyPath: field] = try choice(entry, yes: "true", no: "false")
         case .yesOrNo(let field):
             configuration[keyPath: field] = try choice(entry, yes: "yes", no: "no")
         case .exactYes(let field): configuration[keyPath: field] = isExactlyYes(entry)

@@ -20,8 +20,8 @@ struct KeyStore: Sendable {
         switch StoreFormat(bytes) {
         case .pem:
             entries = try Self.pem(bytes, secret, path + (file.keyPath.map { " with \($0)" } ?? ""))
-        case .java: entries = try Self.java(bytes, secret ?? "", path)
-        case .pkcs12: (entries, notices) = try Self.pkcs12(bytes, secret ?? "", path)
+        case .java: entries = try Self.java(bytes, secret ?? "", file)
+        case .pkcs12: (entries, notices) = try Self.pkcs12(bytes, secret ?? "", file)
         case .certificates: entries = []
         case .other(let problem): throw TLSFileError(path, problem(path))
         }
@@ -65,8 +65,9 @@ struct KeyStore: Sendable {
     }
 
     private static func java(
-        _ bytes: [UInt8], _ secret: String, _ path: String
+        _ bytes: [UInt8], _ secret: String, _ store: StoreFile
     ) throws(TLSFileError) -> [KeyEntry] {
+        let path = store.path
         do throws(JavaKeyStore.Failure) {
             let store = try JavaKeyStore(bytes, password: secret)
             var entries: [KeyEntry] = []
@@ -84,13 +85,14 @@ struct KeyStore: Sendable {
             }
             return entries
         } catch {
-            throw TLSFileError(path, error.problem(path))
+            throw TLSFileError(path, error.problem(in: store))
         }
     }
 
     private static func pkcs12(
-        _ bytes: [UInt8], _ secret: String, _ path: String
+        _ bytes: [UInt8], _ secret: String, _ store: StoreFile
     ) throws(TLSFileError) -> ([KeyEntry], notices: [String]) {
+        let path = store.path
         do throws(PKCS12File.Failure) {
             let file = try PKCS12File(bytes, password: secret)
             let keys = try file.keys()
@@ -104,7 +106,7 @@ struct KeyStore: Sendable {
                 throw .damaged
             }
         } catch {
-            throw TLSFileError(path, error.problem)
+            throw TLSFileError(path, error.problem(in: store))
         }
     }
 

@@ -41,25 +41,31 @@ enum StoreFormat {
     }
 }
 
-private let wrongPassword =
-    "has another password, or is damaged; set the password, or passwordPath if it has a backslash or outer spaces"
+extension StoreFile {
+    fileprivate var wrongPassword: String {
+        let advice =
+            passwordPath.map { "check the password in \($0)" }
+            ?? "set the password, or passwordPath if it has a backslash or outer spaces"
+        return "has another password, or is damaged; \(advice)"
+    }
+}
 
 extension JavaKeyStore.Failure {
-    func problem(_ path: String) -> String {
+    func problem(in store: StoreFile) -> String {
         switch self {
-        case .mismatch: wrongPassword
+        case .mismatch: store.wrongPassword
         case .keyPassword:
             "has a key with a password of its own, with which Apache refuses every client too; give it the "
-                + "store's: keytool -keypasswd -keystore \(path) -alias NAME"
+                + "store's: keytool -keypasswd -keystore \(store.path) -alias NAME"
         case .damaged: "is damaged"
         }
     }
 }
 
 extension PKCS12File.Failure {
-    var problem: String {
+    func problem(in store: StoreFile) -> String {
         switch self {
-        case .mismatch: wrongPassword
+        case .mismatch: store.wrongPassword
         case .damaged: "is damaged, or its key and certificate do not belong together"
         case .unknownCipher:
             "is encrypted with an unsupported cipher or key derivation; export it again with AES, "

@@ -41,8 +41,8 @@ struct TrustStore: Sendable {
         switch StoreFormat(bytes) {
         case .pem: self.init(try AviaryTLS.certificates(of: PEMBlock.all(in: bytes), path), path)
         case .certificates(let encoded): self.init(try AviaryTLS.certificates(encoded, path), path)
-        case .java: self = try Self.java(bytes, secret == "" ? nil : secret, path)
-        case .pkcs12: self = try Self.pkcs12(bytes, secret ?? "", path)
+        case .java: self = try Self.java(bytes, secret == "" ? nil : secret, file)
+        case .pkcs12: self = try Self.pkcs12(bytes, secret ?? "", file)
         case .other(let problem): throw TLSFileError(path, problem(path))
         }
         guard certificates.isEmpty else { return }
@@ -79,8 +79,9 @@ struct TrustStore: Sendable {
     }
 
     private static func java(
-        _ bytes: [UInt8], _ secret: String?, _ path: String
+        _ bytes: [UInt8], _ secret: String?, _ store: StoreFile
     ) throws(TLSFileError) -> TrustStore {
+        let path = store.path
         do throws(JavaKeyStore.Failure) {
             let trusted = try JavaKeyStore(bytes, password: secret).trusted
             // Skip unreadable certificates, so that they do not lock out peers that the other
@@ -90,13 +91,14 @@ struct TrustStore: Sendable {
                 "\(path): \(trusted.count - found.count) certificates cannot be read, and are ignored"
             return TrustStore(found, path, notices: found.count < trusted.count ? [notice] : [])
         } catch {
-            throw TLSFileError(path, error.problem(path))
+            throw TLSFileError(path, error.problem(in: store))
         }
     }
 
     private static func pkcs12(
-        _ bytes: [UInt8], _ secret: String, _ path: String
+        _ bytes: [UInt8], _ secret: String, _ store: StoreFile
     ) throws(TLSFileError) -> TrustStore {
+        let path = store.path
         do throws(PKCS12File.Failure) {
             let file = try PKCS12File(bytes, password: secret)
             let found = try file.certificates()
@@ -111,7 +113,7 @@ struct TrustStore: Sendable {
             return TrustStore(
                 found.map(\.certificate), path, notices: [notice] + file.notices(path))
         } catch {
-            throw TLSFileError(path, error.problem)
+            throw TLSFileError(path, error.problem(in: store))
         }
     }
 }

@@ -25,13 +25,12 @@ struct ClientPortMove {
     /// Paragraphs of Markdown, with a blank line at the end.
     var text: String {
         let isReconfigured = configuration.ensemble != nil && configuration.core.reconfigEnabled
+        let parts = isReconfigured ? [reconfiguration, keys] : [keys, replacement]
         return """
             The member lines name the plaintext port. Curator connects to the ports in those lines even with TLS, and the
-            last step closes them. So move the port out of the lines in this step, before the restarts.
+            last step closes them. So first move the port out of the lines. Restart no server until the end of this step.
 
-            \(keys)
-
-            \(isReconfigured ? reconfiguration : replacement)
+            \(parts.joined(separator: "\n\n"))
 
 
             """
@@ -61,6 +60,7 @@ struct ClientPortMove {
             "In every server's \(file), replace the `server.` lines with these:\n\n\(Self.block(members))"
     }
 
+    /// This must precede `keys`, or the reconfiguration may delete them from the files.
     private var reconfiguration: String {
         let members = Words.forShell(lines.joined(separator: ","))
         return """
@@ -71,8 +71,9 @@ struct ClientPortMove {
             aviary shell reconfig -v VERSION -members \(members)
             ```
 
-            A server deletes `clientPort` from its file while its line has a port, so check that the key is still there
-            before each restart. If a `zoo.cfg` still has `server.` lines, take the port out of those too.
+            Edit the files only after that command, because it can delete `clientPort` from them. Do so at once: a server
+            that starts without the key has no plaintext port. If a `zoo.cfg` still has `server.` lines, take the port out
+            of those too.
             """
     }
 

@@ -17,24 +17,29 @@ struct RestartTexts {
 
         \(files)
 
-        Each step adds lines to the `zoo.cfg` of every server. Restart one server after the other, the leader last, and
-        go on when `aviary status` says that it serves. Go to the next step when all servers have completed the previous one.
+        Each step changes the `zoo.cfg` of every server, and ends with a restart. If a file already has one of the keys,
+        replace that line. Restart one server after the other, the leader last, and go on when `aviary status` says that
+        it serves. Go to the next step when all servers have completed the previous one.
 
         ## Step 1: every server can speak TLS
+
+        \(portMove?.text ?? "")Add the TLS settings:
 
         ```properties
         \(first)
         ```
 
-        \(portMove?.text ?? "")Now clients can move to port \(securePort), each with its folder in `clients/`.
+        Restart the servers. Now clients can move to port \(securePort), each with its folder in `clients/`.
 
         \(isMember ? second : "")## Step \(isMember ? 3 : 2): turn plaintext off
 
-        When no client uses the old port any more (`ss -tn sport = :\(plainPort)` lists them on each server):
+        When no client uses the old port any more (`ss -tn sport = :\(plainPort)` lists them on each server), set:
 
         ```properties
-        \(last)
+        clientPortAddress=127.0.0.1
         ```
+
+        \(isMember ? "Delete the line `portUnification=true`. " : "")Restart the servers.
 
         """
     }
@@ -73,11 +78,9 @@ struct RestartTexts {
         sslQuorum=true
         ```
 
+        Restart the servers.
+
 
         """
-    }
-
-    private var last: String {
-        "clientPortAddress=127.0.0.1" + (isMember ? "\nportUnification=false" : "")
     }
 }

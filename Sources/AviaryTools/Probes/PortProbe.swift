@@ -44,7 +44,7 @@ struct PortProbe: Sendable {
                     "Java clients of ZooKeeper \(others) speak another version by default; set "
                         + "ssl.enabledProtocols=TLSv1.3,TLSv1.2 at the server"))
         }
-        return findings + certificate(first.look) + [admission(first)]
+        return await findings + certificate(first.look) + [admission(first)]
     }
 
     /// Sends a four letter word, even if the server's certificate is not trusted.
@@ -86,7 +86,7 @@ struct PortProbe: Sendable {
         return findings
     }
 
-    private func admission(_ meeting: Meeting) -> TLSFinding {
+    private func admission(_ meeting: Meeting) async -> TLSFinding {
         if client.keyStore != nil {
             if meeting.isServed { return TLSFinding(.right, "accepts this client's certificate") }
             let reason = meeting.failure.map { ": it \($0)" } ?? ""
@@ -95,17 +95,27 @@ struct PortProbe: Sendable {
                 "does not accept this client's certificate\(reason); is its CA in the server's "
                     + "trust store?")
         }
-        return meeting.isServed
-            ? TLSFinding(.note, "lets clients in without a certificate")
-            : TLSFinding(.right, "requires a certificate from each client, health checks included")
+        if meeting.isServed { return TLSFinding(.note, "lets clients in without a certificate") }
+
+        // A port that requires TLS may drop the connection, which is an answer too.
+        if (try? await speaksPlaintext()) == true {
+            return TLSFinding(
+                .note,
+                "requires a certificate from clients with TLS, but also accepts plaintext without one"
+            )
+        }
+        return TLSFinding(.right, "requires a certificate from each client, health checks included")
+    }
+
+    private func speaksPlaintext() async throws(ConnectionFailure) -> Bool {
+        let answer = try await FourLetterProbe(host: host.name, port: host.port).answer(to: "srvr")
+        return answer.contains("ersion") || answer.contains("not currently serving")
     }
 
     /// Probes a port that does not speak TLS.
     private func plain() async -> TLSFinding {
         do throws(ConnectionFailure) {
-            let answer = try await FourLetterProbe(host: host.name, port: host.port)
-                .answer(to: "srvr")
-            if answer.contains("ersion") || answer.contains("not currently serving") {
+            if try await speaksPlaintext() {
                 return TLSFinding(
                     .wrong,
                     "speaks ZooKeeper without TLS, so clients with TLS fail here; TLS is on the port that "

@@ -74,13 +74,25 @@ class SecurePortOnOneAddress(SecuredCase):
 class MoveToTLS(DeploymentCase):
     """Follows the steps of `init --for` on members whose lines have client ports."""
 
-    def edit(self, text):
+    def follow(self, step, curator=None):
+        """Does what the step says, in the order of its text."""
+        orders = r"```properties\n(.*?)```|-v VERSION -members '?([^'\s]+)|Delete the line `(.*?)`|Restart the servers"
+        for block, members, deleted in re.findall(orders, step, re.DOTALL):
+            if block or deleted:
+                self.edit(block, deleted)
+            elif members:
+                shell = ("shell", "--server", self.hosts[0].hosts)
+                version = re.search(r"version=(\w+)", self.aviary(*shell, "config").stdout.decode())[1]
+                self.aviary(*shell, "reconfig", "-v", version, "-members", members)
+            else:
+                self.restart_each(curator)
+
+    def edit(self, block, deleted):
         for host in self.hosts:
-            for block in re.findall(r"```properties\n(.*?)```", text, re.DOTALL):
-                settings = host.configuration.read_text()
-                if block.startswith("server."):
-                    settings = re.sub(r"(?m)^server\..*\n", "", settings)
-                host.configuration.write_text(settings + block.replace("=/place/", f"={host.directory}/"))
+            settings = host.configuration.read_text().replace(deleted, "")
+            if block.startswith("server."):
+                settings = re.sub(r"(?m)^server\..*\n", "", settings)
+            host.configuration.write_text(settings + block.replace("=/place/", f"={host.directory}/"))
 
     def restart_each(self, curator=None):
         for host in self.hosts:
@@ -104,17 +116,11 @@ class MoveToTLS(DeploymentCase):
             shutil.copytree(orders / host.ip, host.directory, dirs_exist_ok=True)
         first, *others = (orders / "RESTARTS.md").read_text().split("## Step")[1:]
 
-        self.edit(first)
-        for members in re.findall(r"reconfig -v VERSION -members '?([^'\s]+)", first):
-            shell = ("shell", "--server", self.hosts[0].hosts)
-            version = re.search(r"version=(\w+)", self.aviary(*shell, "config").stdout.decode())[1]
-            self.aviary(*shell, "reconfig", "-v", version, "-members", members)
-        self.restart_each()
+        self.follow(first)
 
         curator = CuratorSession(self, ",".join(f"{host.ip}:2281" for host in self.hosts), orders / "clients/admin")
         for step in others:
-            self.edit(step)
-            self.restart_each(curator)
+            self.follow(step, curator)
         self.assertRaises(ConnectionRefusedError, self.hosts[0].client)
 
     def test_static_members_start_after_each_step_and_curator_keeps_its_session(self):

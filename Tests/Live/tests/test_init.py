@@ -100,13 +100,14 @@ class Existing(InitCase):
         steps = (self.folder / 'orders' / 'RESTARTS.md').read_text()
         place = f'{os.path.realpath(self.folder)}/member.pem'
         order = ['portUnification=true', f'ssl.quorum.keyStore.location={place}', 'sslQuorum=true',
-                 'portUnification=false']
+                 'Delete the line `portUnification=true`']
         self.assertEqual(order, sorted(order, key=steps.index))
         # Each step is part of a configuration that works.
         shutil.copytree(self.folder / 'orders' / '127.0.0.1', self.folder, dirs_exist_ok=True)
         for block in re.findall(r'```properties\n(.*?)```', steps, re.DOTALL):
             existing.write_text(existing.read_text() + block)
             self.findings('zoo.cfg', code=0)
+        self.assertNotIn('replaces the value', self.run_tool('config', 'check', 'zoo.cfg').stdout)
 
     def steps_for(self, *lines):
         (self.folder / 'zoo.cfg').write_text('\n'.join(['dataDir=data', 'initLimit=10', 'syncLimit=5', *lines]))
@@ -119,7 +120,15 @@ class Existing(InitCase):
         blocks = re.findall(r'```properties\n(.*?)```', steps.partition('Now clients can move')[0], re.DOTALL)
         lines = ('server.1=127.0.0.1:2888:3888:participant\nserver.2=127.0.0.2:2888:3888:participant\n'
                  'server.3=127.0.0.3:2888:3888:observer\n')
-        self.assertEqual(['clientPort=2185\nclientPortAddress=127.0.0.1\n', 'clientPort=2186\n', lines], blocks[1:])
+        self.assertEqual(['clientPort=2185\nclientPortAddress=127.0.0.1\n', 'clientPort=2186\n', lines], blocks[:-1])
+
+    def test_a_reconfiguration_comes_before_the_edits_and_the_restart(self):
+        (self.folder / 'data').mkdir()
+        (self.folder / 'data' / 'myid').write_text('1')
+        steps = self.steps_for('server.1=127.0.0.1:2888:3888;2181', 'server.2=127.0.0.2:2888:3888;2181',
+                               'reconfigEnabled=true')
+        order = ['reconfig -v', 'clientPort=2181', 'secureClientPort=', 'Restart the servers', '## Step 2']
+        self.assertEqual(order, sorted(order, key=steps.index))
 
     def test_a_single_server_s_port_leaves_its_line_too(self):
         steps = self.steps_for('server.1=localhost:2888:3888;2185', 'reconfigEnabled=true')
@@ -146,6 +155,13 @@ class Renewing(InitCase):
 
 
 class Serving(InitCase):
+
+    def test_a_port_with_tls_and_plaintext_is_not_said_to_need_certificates(self):
+        configuration = self.init() / 'localhost' / 'zoo.cfg'
+        self.serve(configuration)
+        self.wait_until_serving(configuration)
+        self.assert_found('also accepts plaintext', '--ask', f'127.0.0.1:{self.plain_port(configuration)}',
+                          weight='note', code=0)
 
     @needs_kazoo
     def test_one_server_takes_clients_with_certificates_only(self):
@@ -305,6 +321,29 @@ class Mistakes(InitCase):
         self.issue(self.server / 'member.pem', '/O=orders/CN=127.0.0.1', 'subjectAltName=IP:127.0.0.1',
                    'extendedKeyUsage=serverAuth', issuer='members')
         self.assert_found('member.pem is not for clients', self.file)
+
+    def test_member_lines_that_send_curator_to_a_port_without_tls(self):
+        self.assertNotIn('Curator', str(self.findings(self.file, code=0)))
+        self.file.write_text(self.file.read_text() + 'client.portUnification=false\n')
+        self.assert_found('Curator with TLS', self.file, weight='note', code=0)
+        self.file.write_text(re.sub(r'(?m);127.*$', '', self.file.read_text()))
+        self.assertNotIn('Curator', str(self.findings(self.file, code=0)))
+
+    def test_port_unification_is_printed_as_it_is_stated(self):
+        text = self.file.read_text()
+        for stated in ([], ['client.portUnification=false'], ['client.portUnification=true']):
+            self.file.write_text(text + '\n'.join(stated))
+            printed = self.run_tool('config', 'check', self.file).stdout
+            self.assertIn('secureClientPort=', printed)
+            self.assertEqual(stated, re.findall(r'(?m)^client.portUnification=.*', printed))
+
+    @needs_openssl
+    def test_a_wrong_password_in_a_file(self):
+        self.openssl('pkcs12', '-export', '-in', self.server / 'server.pem', '-passout', 'pass:secret',
+                     '-out', self.server / 'server.p12')
+        (self.server / 'password').write_text('wrong\n')
+        self.change('server.pem\n', f'server.p12\nssl.keyStore.passwordPath={self.server}/password\n')
+        self.assert_found('has another password, .*; check the password in .*/password$', self.file)
 
     def test_a_superuser_that_matches_nobody(self):
         self.change('CN=admin,O=orders', 'cn=admin, o=orders')
