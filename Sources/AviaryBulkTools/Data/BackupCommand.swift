@@ -164,7 +164,7 @@ struct BackupCommand: AsyncParsableCommand {
             if error is ExitCode || error is ValidationError { throw error }
             if let error = error as? StorageError, error.isDamage, source != nil {
                 throw ToolExit.found(
-                    "\(error.message). To keep the damaged files, copy dataDir and dataLogDir with cp -a"
+                    "\(error.message). To keep the files as they are, copy dataDir and dataLogDir with cp -a"
                 )
             }
             throw (error as? StorageError).map(ToolExit.because) ?? ToolExit.unusable("\(error)")

@@ -63,11 +63,6 @@ package struct LogFile: Hashable, Sendable {
         return LogFile(entry) != nil || LogFile(replaced: entry) != nil
     }
 
-    /// The hint shown when a directory has no logs: they may be in a separate `dataLogDir`.
-    package static func noteThatNoneIs(in directory: String) -> String {
-        "there is no log in \(directory); if the server has a dataLogDir, name it with --log-dir"
-    }
-
     /// The logs that recovery from this snapshot does not need.
     static func before(_ snapshot: Zxid, in logs: [LogFile]) -> [LogFile] {
         let firstNeeded = logs.last { $0.zxid <= snapshot }?.zxid ?? snapshot

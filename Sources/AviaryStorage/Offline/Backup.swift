@@ -227,7 +227,9 @@ package struct Backup: Sendable {
         _ pause: () -> Void
     ) throws(StorageError) {
         let all = try LogFile.settled(in: files)
-        if all.isEmpty { notes.append(LogFile.noteThatNoneIs(in: files.directory)) }
+        if all.isEmpty {
+            notes.append("there is no log in \(files.directory), so the copy has only a snapshot")
+        }
         let firstNeeded = all.lastIndex { $0.zxid <= snapshot } ?? 0
         let needed = LogFile.after(snapshot, in: all, checkpoints: checkpoints)
         for log in settings.includesAll ? all[...] : all.dropFirst(firstNeeded) {

@@ -166,9 +166,11 @@ package struct MemberStartup: Sendable {
                     after: summary, nonce: nonce)
             }
             beginsHistory = true
-            notes.warning(
-                "a standalone server has written to this data, so it is no longer its former ensemble's history"
-            )
+            if !StandaloneInterlude.isRestored(recovered.summary) {
+                notes.warning(
+                    "a standalone server has written to this data, so it is no longer its former ensemble's history"
+                )
+            }
         } else if stored?.latest.voters.count ?? 0 > 1,
             [settings.listed, membership].allSatisfy({
                 $0.committed.voters == [settings.server] && $0.proposed == nil

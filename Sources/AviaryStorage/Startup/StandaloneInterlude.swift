@@ -26,16 +26,19 @@ package enum StandaloneInterlude {
             try files.replace(name, with: last.hexadecimal + (mustEndSessions ? lossMark : ""))
         }
 
-        // A restore writes a member's files, in case the data is for one, with a single late epoch. A
-        // member that runs on them adds the next, and a new ensemble begins with epoch 1.
-        if let summary = try LineageFile.load(last: last, in: files), summary.committed.beginsEpoch,
-            summary.lineage.epochs.count == 1, summary.committed.epoch > 1
-        {
-            return
-        }
+        if isRestored(try LineageFile.load(last: last, in: files)) { return }
         notes.warning(
             "running standalone on the data of an ensemble's member; after any write it can rejoin only without its data"
         )
+    }
+
+    /// Whether the files have had no ensemble since a restore. That writes a member's files, in case the
+    /// data is for one, with a single late epoch. A member that runs on them adds the next, and a new
+    /// ensemble begins with epoch 1.
+    static func isRestored(_ summary: LogSummary?) -> Bool {
+        guard let summary else { return false }
+        return summary.committed.beginsEpoch && summary.committed.epoch > 1
+            && summary.lineage.epochs.count == 1
     }
 
     /// Whether the member's other voters may have committed writes without it.

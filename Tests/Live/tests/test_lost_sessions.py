@@ -173,6 +173,7 @@ class Growth(Case):
         aviary("data", "set-aside", self.first.configuration)
         aviary("restore", backup, self.first.configuration)
         self.assert_grows_without_a_loss()
+        self.assertNotIn("former ensemble", self.first.log_text())
 
     def test_a_standalone_server_on_the_logs_of_an_ensemble(self):
         self.alone(is_standalone=True)
