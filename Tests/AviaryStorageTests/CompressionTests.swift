@@ -61,6 +61,29 @@ struct CompressionTests {
     }
 
     @Test(arguments: [SnapshotCompression.gz, .snappy])
+    func `a compressed snapshot that is cut short is neither sealed nor loaded`(
+        compression: SnapshotCompression
+    ) throws {
+        let history = RandomHistory(seed: 8, count: 2000)
+        let directory = try TemporaryDirectory()
+        var store = SnapshotStore(
+            files: try directory.files(), logFiles: try directory.files(),
+            compression: compression)
+        try store.write(history.tree.snapshot)
+        let name = FileNames.snapshot(history.tree.lastProcessedZxid, compression)
+        let whole = try #require(directory[name])
+
+        for length in [whole.count, whole.count - 1, whole.count / 2, SnappyStream.head.count] {
+            directory[name] = Array(whole.prefix(length))
+            let files = try directory.files()
+            let file = try SnapshotFile.all(in: files)[0]
+            let isSealed = try SnapshotCheck.isSealed(file, files)
+            let isLoaded = (try? directory.recover().recovery) != nil
+            #expect([isSealed, isLoaded] == [length == whole.count, length == whole.count])
+        }
+    }
+
+    @Test(arguments: [SnapshotCompression.gz, .snappy])
     func `a corrupt byte in a compressed snapshot never yields a wrong tree`(
         compression: SnapshotCompression
     ) throws {

@@ -9,7 +9,7 @@ import CZlib
     private static let windowBits: Int32 = 15
     /// Added to the window bits to select the gzip header and checksum.
     private static let gzip: Int32 = 16
-    private static let pieceByteCount = 256 << 10
+    private static let pieceByteCount = 64 << 10
 
     init() {
         let size = unsafe Int32(MemoryLayout<z_stream>.size)
@@ -19,29 +19,29 @@ import CZlib
 
     deinit { _ = unsafe inflateEnd(&stream) }
 
-    /// - Parameter take: receives the decompressed data in chunks.
-    /// - Returns: false if the bytes are not valid gzip.
-    func add(_ bytes: [UInt8], _ take: ([UInt8]) -> Void) -> Bool {
-        guard isReady else { return false }
-        var input = bytes
-        return unsafe input.withUnsafeMutableBufferPointer { input in
-            unsafe stream.next_in = input.baseAddress
+    /// Decompresses as much of the bytes as fits into one piece.
+    ///
+    /// - Returns: nil if the bytes are not valid gzip.
+    func decompress(_ bytes: RawSpan) -> (piece: [UInt8], consumed: Int)? {
+        guard isReady else { return nil }
+        var result = Z_OK
+        let piece = unsafe bytes.withUnsafeBytes { input in
+            // zlib does not write to its input, although the type of the pointer allows it.
+            unsafe stream.next_in = UnsafeMutablePointer(
+                mutating: input.baseAddress?.assumingMemoryBound(to: UInt8.self))
             unsafe stream.avail_in = UInt32(input.count)
-            while unsafe !isAtEnd && stream.avail_in > 0 {
-                var result = Z_OK
-                let piece = unsafe [UInt8](unsafeUninitializedCapacity: Self.pieceByteCount) {
-                    output, count in
-                    unsafe stream.next_out = output.baseAddress
-                    unsafe stream.avail_out = UInt32(Self.pieceByteCount)
-                    result = unsafe inflate(&stream, Z_NO_FLUSH)
-                    count = unsafe Self.pieceByteCount - Int(stream.avail_out)
-                }
-                guard result == Z_OK || result == Z_STREAM_END else { return false }
-                take(piece)
-                isAtEnd = result == Z_STREAM_END
+            return unsafe [UInt8](unsafeUninitializedCapacity: Self.pieceByteCount) {
+                output, count in
+                unsafe stream.next_out = output.baseAddress
+                unsafe stream.avail_out = UInt32(Self.pieceByteCount)
+                result = unsafe inflate(&stream, Z_NO_FLUSH)
+                count = unsafe Self.pieceByteCount - Int(stream.avail_out)
             }
-            return true
         }
+
+        guard result == Z_OK || result == Z_STREAM_END else { return nil }
+        isAtEnd = result == Z_STREAM_END
+        return unsafe (piece, bytes.byteCount - Int(stream.avail_in))
     }
 }
 

@@ -8,22 +8,16 @@ struct FileWindow: Sendable {
     private(set) var bytes: [UInt8] = []
     /// The file offset of the first byte in the window.
     private(set) var start = 0
-    /// The decompressed content of a compressed file; offsets and `size` then refer to it.
-    private let content: DecompressedSnapshot?
 
     /// How much is read at a time, unless one record is longer.
     private let readByteCount: Int
 
     static let usualByteCount = 1 << 20
 
-    init(
-        name: String, size: Int, content: DecompressedSnapshot? = nil,
-        readByteCount: Int = usualByteCount
-    ) {
+    init(name: String, size: Int, readByteCount: Int = usualByteCount) {
         self.name = name
         self.readByteCount = readByteCount
-        self.size = content?.count ?? size
-        self.content = content
+        self.size = size
     }
 
     var end: Int { start + bytes.count }
@@ -37,12 +31,24 @@ struct FileWindow: Sendable {
         if offset >= start && count <= end - offset { return true }
         guard count <= size - offset else { return false }
         let wanted = min(max(count, readByteCount), size - offset)
-        if let content {
-            bytes = content.read(at: offset, count: wanted)
-        } else {
-            bytes = try files.read(name, at: offset, count: wanted)
-        }
+        bytes = try files.read(name, at: offset, count: wanted)
         start = offset
+        return bytes.count >= count
+    }
+
+    /// The same for a file that may be compressed. Offsets and `size` then refer to its contents, and the
+    /// window can only move forwards.
+    mutating func fill<Files: FileSystem & ~Copyable>(
+        _ files: borrowing Files, from offset: Int, count: Int,
+        through decompressor: inout SnapshotDecompressor?
+    ) throws(StorageError) -> Bool {
+        if decompressor == nil { return try fill(files, from: offset, count: count) }
+        precondition((start...end).contains(offset), "a stream is read without going back or skipping")
+        guard count <= size - offset else { return false }
+
+        bytes.removeFirst(offset - start)
+        start = offset
+        while bytes.count < count, let piece = try decompressor?.next(files) { bytes += piece }
         return bytes.count >= count
     }
 

@@ -5,8 +5,9 @@ import AviaryWire
 ///
 /// Source: FileSnap.deserialize and SerializeUtils, ZooKeeper 3.9.5. Which parts follow the tree is
 /// inferred from the bytes remaining, not from settings.
-struct SnapshotReader: Sendable {
+struct SnapshotReader {
     private var window: FileWindow
+    private var decompressor: SnapshotDecompressor?
     /// The next byte to read.
     private var offset = 0
     private var checksum = Adler32()
@@ -31,10 +32,8 @@ struct SnapshotReader: Sendable {
     init<Files: FileSystem & ~Copyable>(
         _ file: SnapshotFile, in files: borrowing Files, maximumBytes: Int = .max
     ) throws(StorageError) {
-        if file.size > maximumBytes { throw .treeTooLarge }
-        window = FileWindow(
-            name: file.name, size: file.size,
-            content: try DecompressedSnapshot(file, files, maximumBytes: maximumBytes))
+        window = try SnapshotDecompressor.window(on: file, files, maximumBytes: maximumBytes)
+        decompressor = SnapshotDecompressor(file)
     }
 
     /// - Throws: `corrupt` if the file is not an intact snapshot. The tree is then unusable.
@@ -195,7 +194,7 @@ struct SnapshotReader: Sendable {
         }
         sum()
         let wanted = min(max(Self.windowByteCount, 2 * inWindow), rest)
-        guard try window.fill(files, from: offset, count: wanted) else {
+        guard try window.fill(files, from: offset, count: wanted, through: &decompressor) else {
             throw damage(files, "was truncated while it was read")
         }
     }

@@ -182,25 +182,36 @@ enum SnapshotCheck {
         _ file: SnapshotFile, _ files: borrowing Files
     ) throws(StorageError) -> Bool {
         guard try looksWhole(file, files) else { return false }
-        let content: DecompressedSnapshot?
         do throws(StorageError) {
-            content = try DecompressedSnapshot(file, files)
+            return try matchesSeal(file, files)
         } catch {
             if error.code == .corrupt { return false }
             throw error
         }
-        var window = FileWindow(name: file.name, size: file.size, content: content)
+    }
+
+    private static func matchesSeal<Files: FileSystem & ~Copyable>(
+        _ file: SnapshotFile, _ files: borrowing Files
+    ) throws(StorageError) -> Bool {
+        var window = try SnapshotDecompressor.window(on: file, files)
+        var decompressor = SnapshotDecompressor(file)
         let sealStart = window.size - SnapshotFormat.sealByteCount
         guard sealStart >= SnapshotFormat.headerByteCount else { return false }
+
         var checksum = Adler32()
         var offset = 0
         while offset < sealStart {
-            guard try window.fill(files, from: offset, count: 1) else { return false }
+            guard try window.fill(files, from: offset, count: 1, through: &decompressor) else {
+                return false
+            }
             let end = min(window.end, sealStart)
             window.add(offset..<end, to: &checksum)
             offset = end
         }
-        guard try window.fill(files, from: sealStart, count: 8) else { return false }
+
+        guard try window.fill(files, from: sealStart, count: 8, through: &decompressor) else {
+            return false
+        }
         return window.integer(at: sealStart, as: Int64.self) == checksum.value
     }
 }
