@@ -367,7 +367,7 @@ class Trees(ShellCase):
         self.shell('create', '-c', self.path + '/box')
         self.shell('create', self.path + '/nothing')
         self.shell('create', '-t', '9000000', self.path + '/short', 'x')
-        self.shell('create', self.path + '/closed', 'x', 'world:anyone:r,digest:u:h=:cdrwa')
+        self.shell('create', self.path + '/closed', 'x', 'world:anyone:r,ip:192.0.2.1:cdrwa')
         file = self.server.directory / 'export.jsonl'
         self.shell('export', self.path, str(file))
         lines = [json.loads(line) for line in file.read_text().splitlines()]
