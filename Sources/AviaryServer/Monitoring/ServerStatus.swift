@@ -11,6 +11,7 @@ package struct ServerStatus: Sendable {
     package let isMember: Bool
     package let isReadOnly: Bool
     package let servesClients: Bool
+    private let isEndingSessions: Bool
     /// Whether this member refuses to join the ensemble because its data conflicts with the
     /// leader's.
     let isExcluded: Bool
@@ -30,6 +31,7 @@ package struct ServerStatus: Sendable {
         isMember = core.isMember
         isReadOnly = core.isReadOnly
         servesClients = core.servesClients
+        isEndingSessions = core.isEndingSessions
         isExcluded = core.isExcluded && core.role == .looking
         waiting = core.waiting
         ensemble = core.ensemble
@@ -41,8 +43,8 @@ package struct ServerStatus: Sendable {
         statistics = core.statistics
     }
 
-    /// Whether this server has a quorum, or serves in read-only mode.
-    package var isServing: Bool { role != .looking || isReadOnly }
+    /// Whether this server has a quorum and no sessions left to end, or serves in read-only mode.
+    package var isServing: Bool { role != .looking && !isEndingSessions || isReadOnly }
 
     /// Whether this server leads an ensemble; false if it is standalone.
     package var leads: Bool { role == .leading && isMember }
