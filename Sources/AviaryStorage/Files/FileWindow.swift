@@ -43,7 +43,8 @@ struct FileWindow: Sendable {
         through decompressor: inout SnapshotDecompressor?
     ) throws(StorageError) -> Bool {
         if decompressor == nil { return try fill(files, from: offset, count: count) }
-        precondition((start...end).contains(offset), "a stream is read without going back or skipping")
+        precondition(
+            (start...end).contains(offset), "a stream is read without going back or skipping")
         guard count <= size - offset else { return false }
 
         bytes.removeFirst(offset - start)
