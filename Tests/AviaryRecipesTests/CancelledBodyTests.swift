@@ -151,7 +151,11 @@ struct CancelledBodyTests {
     {
         try await withSession { _, zk in
             let error = try await interrupt { begun in
-                try await holder.run(zk) { await Self.work(begun: begun) }
+                try await holder.run(zk) {
+                    await Self.work(begun: begun)
+                    // A round trip lets the recipe's own tasks notice the cancellation first.
+                    _ = await Task { try await zk.exists("/a") }.result
+                }
             }
             #expect(error == nil)
         }
