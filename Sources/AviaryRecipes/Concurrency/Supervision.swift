@@ -21,7 +21,12 @@ func supervised<Result: Sendable>(
         group.addTask { try await body() }
         for ground in grounds {
             group.addTask {
-                try await ground()
+                do {
+                    try await ground()
+                } catch let error as ClientError where error.code == .cancelled {
+                    // The body is cancelled too, and may still return a result.
+                    guard Task.isCancelled else { throw error }
+                }
                 return nil
             }
         }

@@ -168,12 +168,7 @@ public final class PersistentNode: Sendable {
     /// - Parameter confirmation: renewed by each create, because writes go through the leader.
     private func keep(_ confirmation: Confirmation? = nil) async throws {
         while true {
-            do throws(ClientError) {
-                try await zk.untilGone(path, czxid: state.withLock { $0.node.stat.czxid })
-            } catch {
-                if error.code == .cancelled { return }
-                throw error
-            }
+            try await zk.untilGone(path, czxid: state.withLock { $0.node.stat.czxid })
             let data = state.withLock { $0.data }
             let node = try await zk.createOwn(
                 path, data, acl: acl, parents: parents, scope: .background)
