@@ -27,9 +27,7 @@ class Lifecycle(LifecycleCase):
     def test_an_ensemble_survives_each_procedure_from_init_to_the_loss_of_a_majority(self):
         self.install()
         self.start_writer()
-        rival = self.application().Lock("/app/lock")
-        waiting = self.writer.client.handler.spawn(rival.acquire)
-        for step in (
+        holder = self.keep_the_lock_through(
             self.grant_a_subtree,
             self.grow_to_five,
             self.replace,
@@ -42,9 +40,17 @@ class Lifecycle(LifecycleCase):
             self.replace_a_disk,
             self.restart_in_turn,
             self.shrink,
-            self.lose_a_majority,
-            self.grow_back_to_three,
-        ):
+        )
+        self.lose_a_majority(holder)
+        self.keep_the_lock_through(self.grow_back_to_three)
+        self.restore_in_place()
+        self.readmit_a_server()
+
+    def keep_the_lock_through(self, *steps):
+        """Returns the client that has waited for the lock meanwhile, and holds it now."""
+        rival = self.application().Lock("/app/lock")
+        waiting = self.writer.client.handler.spawn(rival.acquire)
+        for step in steps:
             step()
             self.assert_nothing_lost()
             self.assertFalse(rival.is_acquired)
@@ -53,8 +59,7 @@ class Lifecycle(LifecycleCase):
         self.writer.lock.release()
         waiting.join(WAIT_SECONDS)
         self.assertTrue(rival.is_acquired)
-        self.restore_in_place()
-        self.readmit_a_server()
+        return rival.client
 
     def assert_all_vote(self):
         view = json.loads(self.workstation.run(f"aviary ensemble status --json {ADMIN}"))
@@ -247,13 +252,14 @@ class Lifecycle(LifecycleCase):
             host.run("systemctl stop aviary")
         self.set_members(staying)
 
-    def lose_a_majority(self):
+    def lose_a_majority(self, holder):
         survivor, *self.lost = self.hosts
+        session = holder.client_id[0]
         # Writes that only the lost members have are lost, so the application waits for the survivor to have them all.
-        with self.writer.paused():
-            self.connect(survivor).close_session()
-            for host in self.lost:
-                host.kill()
+        self.writer.stop()
+        self.connect(survivor).close_session()
+        for host in self.lost:
+            host.kill()
         wait(lambda: not self.mode(survivor), "the loss of quorum")
         self.set_members([survivor])
         (commands,) = manual.blocks("operate.md", "A majority is lost for good")
@@ -262,6 +268,15 @@ class Lifecycle(LifecycleCase):
             confirmation = re.search(r"--lost \S+", printed)
             printed = survivor.run(command.replace("--lost 2,3", confirmation[0]) if confirmation else command)
         self.wait_until_serving()
+
+        # The survivor cannot know that it lacks nothing, so it ends all sessions, and frees the lock.
+        wait(lambda: (holder.client_id or (session,))[0] != session, "that the lock's holder gets a new session")
+        self.assertEqual([], holder.get_children("/app/lock"))
+        acknowledged = self.writer.acknowledged
+        self.start_writer()
+        self.writer.acknowledged += acknowledged
+        self.assert_nothing_lost()
+        self.assert_all_vote()
 
     def grow_back_to_three(self):
         names = " ".join(host.name for host in self.lost)
