@@ -115,7 +115,6 @@ package struct AdminServer: AdminService {
                     [endpoint], onlyIPv4: routes.monitor.settings.listensOnIPv4Only,
                     with: bootstrap(on: loop, limits, routes, tls), on: loop)
             }.get()
-            if routes.commandPath != nil { routes.monitor.record(sockets, of: .admin) }
             let port = sockets.channels.first?.localAddress?.port ?? port
             let place = PeerAddress.Endpoint(host, port)
             let others =

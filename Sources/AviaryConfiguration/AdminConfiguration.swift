@@ -3,7 +3,7 @@ import Zab
 
 /// The settings of the admin and metrics HTTP servers.
 package struct AdminConfiguration: Sendable, Hashable {
-    /// Overrides the rule that the admin port shows nodes to the callers that a client port admits.
+    /// Overrides the rule that the admin port shows nodes only to administrators and local clients.
     package enum NodeAccess: String, CaseIterable, Sendable {
         case closed, open
 
@@ -52,7 +52,7 @@ package struct AdminConfiguration: Sendable, Hashable {
     package static let prometheusProvider =
         "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
 
-    package var isOpenToOtherHosts: Bool {
+    private var isOpenToOtherHosts: Bool {
         isEnabled && address.map { HostText.isLoopback(canonical: HostText.canonical($0)) } == false
     }
 

@@ -24,8 +24,8 @@ extension ServerConfiguration {
         }.sorted()
     }
 
-    /// The number of identities in the key `administrators`; nil if it is not set.
-    package var administratorCount: Int? { privileges.administrators?.count }
+    /// The number of identities in the key `administrators`.
+    package var administratorCount: Int { privileges.administrators.count }
 
     private static func isReloadable(_ key: String) -> Bool {
         ["minimumLogLevel", "administrators", AdminConfiguration.NodeAccess.key].contains(key)

@@ -5,7 +5,7 @@ import Zab
 /// Checks of access control, versions and certificates.
 extension DoctorCheck {
     static let safety = [
-        openRoot, openToAll, openAdminPort, unresolvedFlags, lockedOut, versions, certificates,
+        openRoot, openToAll, unresolvedFlags, lockedOut, versions, certificates,
         revocations, audit,
     ]
 
@@ -39,7 +39,7 @@ extension DoctorCheck {
 
     private static let openToAll = DoctorCheck("open-to-all") { facts in
         guard let root = facts.rootAccess else { return .missing(logInRemedy) }
-        // Only Apache's servers are affected: `openAdminPort` examines Aviary's.
+        // Only Apache's servers are affected: in Aviary, the ACL of `/` makes no administrator.
         let names = facts.members.filter { $0.isAdminOpen && $0.now.version?.isAviary == false }
         guard root.isOpen, !names.isEmpty else { return .nothing }
 
@@ -56,28 +56,6 @@ extension DoctorCheck {
                         + "admin.restore.enabled=false; and give / an ACL."
                 )
             })
-    }
-
-    private static let openAdminPort = ofValues("open-admin-port", needing: "admin_port_exposed") {
-        member, _ in
-        let isClaimable = member.now.value("admin_port_claimable") == 1
-        if member.now.value("admin_port_exposed") == 1 {
-            return (
-                .serious,
-                "The admin port of \(member.name) shows nodes to other hosts, even to those that a firewall keeps from the client port."
-                    + (isClaimable
-                        ? " A client can also add itself to the ACL of /, and then read all data there."
-                        : ""),
-                "Set admin.nodeAccess=closed\(isClaimable ? " and administrators= (empty, or with their identities)" : "") in zoo.cfg, "
-                    + "and reload. Only administrators and grantees then see nodes there; see administrators.md."
-            )
-        }
-        guard isClaimable else { return nil }
-        return (
-            .serious,
-            "A client can add itself to the ACL of /, and then read all data on the admin port of \(member.name), even from another host.",
-            "Set administrators in zoo.cfg, and reload. With an empty value, only superusers are administrators."
-        )
     }
 
     private static let unresolvedFlags = ofValues("unresolved-flags", needing: "flags_unconfirmed")

@@ -27,13 +27,12 @@ struct Reloader: Sendable {
             let (configuration, warnings) = try source.read()
             for warning in warnings { logger.log(warning) }
             applyLogLevel(of: configuration)
-            let hadAdministrators = server.monitor.currentSettings.administratorCount != nil
             let ignored = await server.reload(configuration)
-            let administrators = configuration.administratorCount?.description ?? "unset"
             logger.notice(
                 "\(cause): reloaded the tenants, the feed's grants and the log level, as well as administrators and admin.nodeAccess",
                 metadata: [
-                    "level": "\(level.value)", "administrators": "\(administrators)",
+                    "level": "\(level.value)",
+                    "administrators": "\(configuration.administratorCount)",
                     "nodeAccess": "\(configuration.admin.nodeAccess?.rawValue ?? "unset")",
                 ])
             if !ignored.isEmpty {
@@ -44,17 +43,6 @@ struct Reloader: Sendable {
             var reply = WordReply()
             reply.restartKeys = ignored
             reply.warnings = warnings.filter { !$0.isNote }.map { "\($0.key) \($0.message)" }
-            if hadAdministrators, configuration.administratorCount == nil {
-                let warning =
-                    "administrators is no longer set, so the admin port accepts the owners of / again; "
-                    + "to leave only the superusers, write administrators="
-                logger.warning("\(cause): \(warning)")
-                reply.warnings?.append(warning)
-            }
-            if let warning = server.monitor.exposureWarning {
-                logger.warning("\(cause): \(warning)")
-                reply.warnings?.append(warning)
-            }
             return reply
         } catch {
             let result = "the configuration is invalid, so nothing was changed"

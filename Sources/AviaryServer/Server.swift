@@ -181,7 +181,6 @@ package struct Server: Sendable {
     /// Call after the client port has been announced.
     package func announceAdminServer() {
         admin?.announce()
-        if let warning = monitor.exposureWarning { logger.warning("\(warning)") }
     }
 
     /// Accepts Kerberos logins from these hosts before they are members, if the principal has this

@@ -27,6 +27,7 @@ struct AdminRoleTests {
                 "GET", "state events ensemble sessions watches storage findings settings login",
                 Caller.allCases
             ),
+            ("GET", "/commands/hash", Caller.allCases),
             ("POST", "login logout unlock lock", Caller.allCases),
             (
                 "GET", "children node owner below search export",

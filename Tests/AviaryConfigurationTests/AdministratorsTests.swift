@@ -21,7 +21,7 @@ struct AdministratorsTests {
                 Identity(scheme: "sasl", id: "a@B"), Identity(scheme: "x509", id: #"CN=a\;b,O=c"#),
             ])
         #expect(try configuration("administrators=").privileges.administrators == [])
-        #expect(try configuration().privileges.administrators == nil)
+        #expect(try configuration().privileges.administrators == [])
     }
 
     @Test(arguments: [
@@ -75,22 +75,10 @@ struct AdministratorsTests {
         #expect(try warnings(line).isEmpty)
     }
 
-    @Test
-    func `the admin port is claimable only if it and the root are open, and the key is not set`()
-        throws
-    {
-        let remote = "admin.serverAddress=0.0.0.0"
-        #expect(try configuration(remote).isAdminPortClaimable(rootACL: ACL.openToAll))
-        #expect(
-            try !configuration(remote).isAdminPortClaimable(rootACL: [ACL(.all, "digest", "a:b")]))
-        for line in [
-            "administrators=", "admin.enableServer=false", "admin.serverAddress=::1",
-            "sessionRequireClientSASLAuth=true\nsasl.usersFile=/users",
-        ] {
-            #expect(
-                try !configuration(remote, line).isAdminPortClaimable(rootACL: ACL.openToAll),
-                "\(line)")
-        }
+    @Test func `an identity that a message advises can be pasted into the key`() throws {
+        let identity = Identity(scheme: "x509", id: #"CN=a\;b,O=Shop\, Inc."#)
+        let advised = try configuration("administrators=\(identity.redactedSetting)")
+        #expect(advised.privileges.administrators == [identity])
     }
 
     @Test func `every word is in exactly one row of the table of actions`() {

@@ -10,39 +10,6 @@ struct VisitorTests {
     private static let address = Identity(scheme: "ip", id: "127.0.0.1")
     private static let bob = Identity(scheme: "digest", id: "bob:HASH")
     private static let bobs = ACL(.all, "digest", "bob:HASH")
-    private static let everybodys = ACL.openToAll[0]
-
-    private static func harness(
-        root: [ACL], _ settings: (inout ServerSettings) -> Void = { _ in }
-    ) -> CoreHarness {
-        let harness = CoreHarness(settings)
-        _ = harness.client().ask(.setACL) {
-            SetACLRequest(path: .root, acl: root, version: -1).write(to: &$0)
-        }
-        return harness
-    }
-
-    @Test func `owners of the root are named in its ACL, with all permissions`() {
-        let all = ACL(.all, "ip", "127.0.0.1")
-        for acl in [[Self.everybodys], [Self.everybodys, all], [ACL(.read, "digest", "bob:HASH")]] {
-            let harness = Self.harness(root: acl)
-            #expect(!harness.isRootOwner([Self.address, Self.bob]))
-        }
-        let harness = Self.harness(root: [Self.everybodys, Self.bobs])
-        #expect(harness.isRootOwner([Self.address, Self.bob]))
-        #expect(!harness.isRootOwner([Self.address]))
-        #expect(!harness.isRootOwner([Identity(scheme: "digest", id: "bob:OTHER")]))
-        let parts = [
-            ACL([.read, .write, .create], "digest", "bob:HASH"),
-            ACL([.delete, .admin], "digest", "bob:HASH"),
-        ]
-        #expect(Self.harness(root: parts).isRootOwner([Self.bob]))
-    }
-
-    @Test func `skipACL makes nobody an owner of the root`() {
-        let harness = Self.harness(root: [Self.everybodys]) { $0.skipACL = true }
-        #expect(!harness.isRootOwner([Self.address, Self.bob]))
-    }
 
     @Test func `nodes whose ACL names a user are counted`() {
         let harness = CoreHarness()
@@ -73,10 +40,6 @@ struct VisitorTests {
 }
 
 extension CoreHarness {
-    fileprivate func isRootOwner(_ identities: [Identity]) -> Bool {
-        core.isRootOwner(identities)
-    }
-
     fileprivate func nodeCount(naming identities: [Identity]) -> Int {
         core.nodeCount(naming: identities)
     }

@@ -26,7 +26,7 @@ struct ReleaseDifferenceTests {
     }
 
     @Test(arguments: [
-        ("open-admin-port", "admin_port_exposed"), ("snapshots", "snapshot_failed"),
+        ("snapshots", "snapshot_failed"),
         ("unresolved-flags", "flags_unconfirmed"),
     ])
     func `an earlier release is named, and hides no other member's problem`(

@@ -62,7 +62,6 @@ struct AdminCommands: Sendable {
         Command("get_trace_mask", "gtmk", isAlwaysThere: true) { commands, _ in
             .members([("tracemask", .integer(commands.monitor.traceMask.withLock { $0 }))])
         },
-        Command("hash") { commands, _ in commands.hash },
         Command("initial_configuration", "icfg", isAlwaysThere: true) { commands, _ in
             .members([
                 ("initial_configuration", .string(commands.monitor.configuration.initialText))
@@ -109,11 +108,14 @@ struct AdminCommands: Sendable {
         Command("zabstate", isAlwaysThere: true) { commands, _ in commands.zabState },
     ]
 
+    /// Not in `all`, so that only its own route, which has stricter access rules, can run it.
+    private static let hashCommand = Command("hash") { commands, _ in commands.hash }
+
     private static let byName = Dictionary(
         uniqueKeysWithValues: all.flatMap { command in command.names.map { ($0, command) } })
 
     /// The commands' names without aliases, as shown in the list of commands.
-    static let primaryNames = all.map { $0.names[0] }.sorted()
+    static let primaryNames = (all + [hashCommand]).map { $0.names[0] }.sorted()
 
     func response(to request: AdminRequest) -> AdminResponse {
         let name = request.path.dropFirst(root.count + 1)
@@ -122,11 +124,19 @@ struct AdminCommands: Sendable {
         return AdminResponse(contentType: "text/html; charset=utf-8", body: lines.joined())
     }
 
+    func digests(_ request: AdminRequest) -> AdminResponse {
+        response(of: Self.hashCommand, to: request)
+    }
+
     /// - Parameter name: the command's name, as written in the URL; case-sensitive.
     private func answer(to name: String, _ request: AdminRequest) -> AdminResponse {
         guard let command = Self.byName[name] else {
             return .command(name, error: "Unknown command: \(name)")
         }
+        return response(of: command, to: request)
+    }
+
+    private func response(of command: Command, to request: AdminRequest) -> AdminResponse {
         let name = command.names[0]
         guard monitor.status.isServing || command.isAlwaysThere else {
             return .command(name, error: Self.notServing)

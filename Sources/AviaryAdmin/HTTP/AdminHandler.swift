@@ -35,7 +35,7 @@ final class AdminHandler: ChannelDuplexHandler {
     private var version = HTTPVersion.http1_1
     private var isKeptAlive = true
     private var deadline: Scheduled<Void>?
-    private var arrival: Caller.Arrival
+    private var arrival = Caller.Arrival()
     private var isEncrypted = false
     private var certificate: String?
     private var isGuest = false
@@ -45,7 +45,6 @@ final class AdminHandler: ChannelDuplexHandler {
         self.routes = routes
         self.limits = limits
         remote = RemoteAddress(channel.remoteAddress)
-        arrival = Caller.Arrival(at: RemoteAddress(channel.localAddress))
     }
 
     var isAdministrators: Bool { request?.principal.isAdministrator ?? false }

@@ -17,7 +17,7 @@ struct AdminRequest: Sendable {
     let query: [(name: String, value: String)]
     let headers: HTTPHeaders
     var remote = RemoteAddress(host: "", port: 0)
-    var arrival = Caller.Arrival(at: RemoteAddress(host: "", port: 0))
+    var arrival = Caller.Arrival()
     var isEncrypted = false
     /// The subject of the client's certificate.
     var certificate: String?

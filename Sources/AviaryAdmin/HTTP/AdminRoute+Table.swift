@@ -89,6 +89,7 @@ extension AdminRoute {
             Self(
                 .POST, "/commands/shed_connections", body: .small,
                 command: ShedCommand.name, shed.response),
+            Self(.GET, "/commands/hash", command: "hash", commands.digests),
             Self(.GET, "/commands", commands.response),
             Self(.GET, "/commands/*", commands.response),
         ]

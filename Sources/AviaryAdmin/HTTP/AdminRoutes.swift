@@ -121,7 +121,8 @@ struct AdminRoutes: Sendable {
             switch error.kind {
             case .unauthenticated: return (error.message, .unauthorized)
             case .turnedOff, .busy: return (error.message, .serviceUnavailable)
-            case .unauthorized where principal.isNamed:
+            case .unauthorized
+            where principal.isNamed || route.action.row.callers == .unlessUnlisted:
                 return ("Not authorized: \(error.message)", .forbidden)
             case .unauthorized where route.command != nil:
                 return ("Auth info is missing for the command", .unauthorized)

@@ -18,7 +18,6 @@ struct AdminPrincipal: Sendable {
     /// Why the visitor may not see nodes; nil if it may.
     fileprivate(set) var refusalOfNodes: String?
     /// See the same properties of `Caller`.
-    fileprivate var honorsRootACL = true
     fileprivate var arrival: Caller.Arrival?
     fileprivate var distrust: String?
     fileprivate var loginAdvice: String?
@@ -54,7 +53,6 @@ struct AdminPrincipal: Sendable {
     var caller: Caller {
         var caller = Caller(remote: remote, identities: identities)
         caller.arrival = arrival
-        caller.honorsRootACL = honorsRootACL
         caller.distrust = login == nil ? distrust : nil
         caller.loginAdvice = loginAdvice
         return caller
@@ -83,9 +81,6 @@ struct HTTPAuthenticator: Sendable {
             principal.isRefused = own == nil
             principal.own += own ?? []
         }
-        // Clients can write the root's ACL, so its powers are not extended to these two logins.
-        principal.honorsRootACL =
-            !request.isGuest && !principal.own.contains { $0.scheme == "sasl" }
         if let host = request.foreignHost {
             principal.own.removeAll { $0.scheme == "ip" }
             if !monitor.recognizes(principal.own) {
@@ -102,8 +97,7 @@ struct HTTPAuthenticator: Sendable {
     func refreshed(_ principal: AdminPrincipal, of request: AdminRequest) -> AdminPrincipal {
         var principal = principal
         principal.login = logins.login(of: request, at: Clock.now.monotonicMilliseconds)
-        principal.isAdministrator =
-            principal.isNamed && monitor.permits(.seePrivate, by: principal.caller)
+        principal.isAdministrator = monitor.permits(.seePrivate, by: principal.caller)
         principal.refusalOfNodes = monitor.refusal(to: .browse, by: principal.caller)?.message
         return principal
     }

@@ -3,7 +3,8 @@
 /// Words and routes find their action here, so one without a row is not served. The table in
 /// docs/administrators.md is generated from the rows, and `test_administrators` tries each entry.
 package enum Action: CaseIterable, Sendable {
-    case monitor, sendListedWord, browse, edit, seeLoad, diagnose, seeMembers, seePrivate
+    case monitor, sendListedWord, seeDigests, browse, edit
+    case seeLoad, diagnose, seeMembers, seePrivate
     case follow, backUp, downloadSnapshot, restore, seeHistory, closeSession, shed, reload
     case changeMembers, clearLossReport
 
@@ -11,6 +12,8 @@ package enum Action: CaseIterable, Sendable {
     package enum Callers: String, Sendable {
         case anyone
         case whitelist = "anyone, if whitelisted"
+        /// Anyone if there is no whitelist, or if it has the word.
+        case unlessUnlisted = "administrators; anyone, unless a whitelist lacks the word"
         /// Those who could open a session. ACLs apply.
         case clients = "clients and administrators"
         /// Anyone if the word is whitelisted; without a whitelist, callers on loopback.
@@ -28,7 +31,7 @@ package enum Action: CaseIterable, Sendable {
         /// As in `GET /api/node`, with the default `admin.commandURL`.
         package var routes: [String] = []
         package var offSwitch: Switch?
-        /// Other words that make anyone a monitor for this action, if they are whitelisted.
+        /// Other words that open this action to anyone, if they are whitelisted.
         package var impliedBy: [String] = []
     }
 
@@ -59,6 +62,11 @@ package enum Action: CaseIterable, Sendable {
                 words: ["srvr", "wait", "sasl"], routes: Self.publicRoutes)
         case .sendListedWord:
             Row(title: "sending Apache's other words", callers: .whitelist, words: Self.listedWords)
+        // A digest can confirm a guess at a value that an ACL hides.
+        case .seeDigests:
+            Row(
+                title: "reading the tree's digests over HTTP", callers: .unlessUnlisted,
+                routes: ["GET /commands/hash"], impliedBy: ["hash"])
         case .browse:
             Row(
                 title: "browsing nodes", callers: .clients,

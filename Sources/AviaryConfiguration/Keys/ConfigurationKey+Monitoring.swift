@@ -30,7 +30,8 @@ extension ConfigurationKey {
             AdminConfiguration.NodeAccess.key,
             .oneOf(\.admin.nodeAccessText, AdminConfiguration.NodeAccess.allCases.map(\.rawValue)),
             "[Who sees nodes](administrators.md#nodes-on-the-admin-port) there: with `closed` only administrators and grantees, with `open` everybody whom the ACLs and `enforce.auth` allow.",
-            default: "those whom a client port admits", example: "closed", note: "Aviary's own key."
+            default: "administrators, and clients on loopback", example: "closed",
+            note: "Aviary's own key."
         )
         ConfigurationKey(
             "admin.serverPort", .optionalPort(\.admin.port),

@@ -39,17 +39,6 @@ struct AccessControl: Sendable {
         if !permits(list, needed, identities) { throw .noAuth }
     }
 
-    /// The permissions that entries other than `world` and `ip` grant to the identities. Ignores
-    /// `skipACL`.
-    func granted(_ list: [ACL], toNamed identities: [Identity]) -> Permissions {
-        list.reduce(into: []) { granted, entry in
-            let isNamed = ![Scheme.world, Scheme.ip].contains(entry.identity.scheme)
-            if isNamed && matches(entry.identity, identities) {
-                granted.formUnion(entry.permissions)
-            }
-        }
-    }
-
     /// Constants, because a literal would be converted to bytes on every comparison.
     private enum Scheme {
         static let world: ByteString = "world"

@@ -2,18 +2,18 @@ package import AviaryWire
 
 /// The identities to which the configuration gives more than ACLs do. No client can change them.
 package struct Privileges: Hashable, Sendable {
-    /// The administrators besides the superusers; nil if the key `administrators` is not set.
-    package var administrators: [Identity]?
+    /// The administrators besides the superusers.
+    package var administrators: [Identity] = []
     package var grants: [FeedGrant] = []
 
     package init() {}
 
     package func includesAdministrator(_ identities: [Identity]) -> Bool {
-        identities.contains { $0 == .superUser || administrators?.contains($0) == true }
+        identities.contains { $0 == .superUser || administrators.contains($0) }
     }
 
     /// The administrators and the grantees.
-    package var identities: [Identity] { (administrators ?? []) + grants.map(\.identity) }
+    package var identities: [Identity] { administrators + grants.map(\.identity) }
 }
 
 extension Identity {
@@ -24,5 +24,11 @@ extension Identity {
     package var redactedText: String {
         "\(scheme):"
             + String(decoding: (digestUser ?? id).bytes.prefix(256), as: UTF8.self).onOneLine
+    }
+
+    /// The identity as `zoo.cfg` spells it, with a placeholder for a password's hash.
+    package var redactedSetting: String {
+        let escaped = redactedText.map { $0 == "\\" ? "\\\\" : String($0) }.joined()
+        return escaped + (scheme == "digest" ? ":HASH" : "")
     }
 }

@@ -37,7 +37,7 @@ struct Database: ~Copyable, Sendable {
         watches = WatchTable(hashSeed: hashSeed)
     }
 
-    /// Replaces the tree by a bare root. That keeps its ACL, which names the administrators.
+    /// Replaces the tree by a bare root. That keeps its ACL, whose users' logins stay throttled.
     ///
     /// - Returns: the last reference to the nodes.
     mutating func unload() -> TreeSnapshot {

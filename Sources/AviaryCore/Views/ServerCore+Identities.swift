@@ -19,11 +19,6 @@ extension ServerCore {
 
     package var sasl: SASLPolicy { authenticator.authentication.sasl }
 
-    /// Whether the ACL of `/` gives the identities all permissions, in entries that name them.
-    package func isRootOwner(_ identities: [Identity]) -> Bool {
-        database.access.granted(tree.acl(of: .root), toNamed: identities).isSuperset(of: .all)
-    }
-
     /// How many nodes have an ACL that names one of the identities.
     package func nodeCount(naming identities: [Identity]) -> Int {
         tree.acls.useCount(naming: identities)

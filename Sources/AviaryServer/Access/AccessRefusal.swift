@@ -34,15 +34,16 @@ extension AccessRefusal {
                 message: "\(obstacle ?? caller.distrust ?? advice) The server \(seen).")
             return
         }
-        let own =
-            caller.logins.last.map { $0.redactedText + ($0.scheme == "digest" ? ":HASH" : "") }
-            ?? "IDENTITY"
+        let own = caller.logins.last?.redactedSetting ?? "IDENTITY"
         var text =
             "\(row.title) needs an administrator\(row.callers == .grantees ? " or a grant" : ""), and the server \(seen). "
         text +=
             "Check the login, use that of superDigest or superUser, or set administrators=\(own) in zoo.cfg and send SIGHUP. "
             + "If that key is set already, append the identity after a semicolon."
-        if row.callers == .monitors,
+        if caller.logins.last?.scheme == "digest" {
+            text += " HASH stands for the hash that this user has in ACLs."
+        }
+        if [.monitors, .unlessUnlisted].contains(row.callers),
             let word = (row.words + row.impliedBy).first(
                 where: FourLetterWordWhitelist.known.contains)
         {

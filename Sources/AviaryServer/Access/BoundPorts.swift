@@ -5,11 +5,11 @@ import AviaryWire
 import NIOCore
 import Zab
 
-/// The addresses on which a server listens. They show whether a caller of the admin port could reach
-/// a client port too. The Unix socket is left out, because its directory decides who may use it.
-package struct BoundPorts: Sendable {
-    package enum Port: Sendable {
-        case plain, secure, admin
+/// The addresses on which a server listens for clients. The Unix socket is left out, because its
+/// directory decides who may use it.
+struct BoundPorts: Sendable {
+    enum Port: Sendable {
+        case plain, secure
     }
 
     private var addresses: [Port: [RemoteAddress]] = [:]
@@ -23,45 +23,25 @@ package struct BoundPorts: Sendable {
         addresses[port, default: []].contains { remote.isLoopback || $0.covers(local) }
     }
 
-    /// Why no client port would take the connection of this caller; nil if one would.
-    func obstacle(to caller: Caller, _ arrival: Caller.Arrival, _ settings: ServerConfiguration)
+    /// Why no client port would take the connection of this caller on loopback; nil if one would.
+    func obstacle(
+        toLocal caller: Caller, _ arrival: Caller.Arrival, _ settings: ServerConfiguration
+    )
         -> String?
     {
-        let reached = [Port.plain, .secure].filter {
-            isReached($0, by: caller.remote, at: arrival.local)
-        }
-        if reached.isEmpty { return "No client port listens on \(arrival.local.host)." }
+        let open = [Port.plain, .secure].filter { addresses[$0]?.isEmpty == false }
+        if open.isEmpty { return "No client port is open." }
+
         let required = settings.security.requiredSchemes
         let logins = caller.identities.filter { required.contains($0.scheme) }
         let reliesOnCertificate = !logins.isEmpty && logins.allSatisfy { $0.scheme == "x509" }
-        let isAdmitted = reached.contains { port in
+        let isAdmitted = open.contains { port in
             let hasTLS = port == .secure || settings.encryption.statedClientPortUnification == true
             return hasTLS && arrival.hasClientCertificate
                 || !reliesOnCertificate && !settings.needsCertificate(on: port)
         }
         return isAdmitted
             ? nil : "Clients of this server need a certificate that its client port accepts."
-    }
-
-    /// Whether some caller on another host could be admitted to the admin port as a client.
-    func admitOtherHosts(_ settings: ServerConfiguration) -> Bool {
-        let required = settings.security.requiredSchemes
-        guard
-            required.isEmpty || required.contains("ip") || required.contains("sasl")
-                || settings.hasRemoteAdminLogin
-        else { return false }
-        let seesCertificates = settings.adminKeys != nil && settings.admin.needsClientCertificate
-        let clients = [Port.plain, .secure].filter {
-            seesCertificates || !settings.needsCertificate(on: $0)
-        }
-        .flatMap(outwardAddresses)
-        return outwardAddresses(of: .admin).contains { admin in
-            clients.contains { $0.covers(admin) || admin.covers($0) }
-        }
-    }
-
-    private func outwardAddresses(of port: Port) -> [RemoteAddress] {
-        addresses[port, default: []].filter { !$0.isLoopback }
     }
 }
 

@@ -6,20 +6,16 @@ import Zab
 package struct Caller: Sendable {
     /// How a request has reached the admin port.
     package struct Arrival: Sendable {
-        /// The server's end of the connection.
-        let local: RemoteAddress
         /// Whether the connection has a certificate that the client port accepts.
         package var hasClientCertificate = false
 
-        package init(at local: RemoteAddress) { self.local = local }
+        package init() {}
     }
 
     let remote: RemoteAddress
     let identities: [Identity]
     /// Nil if the client ports do not limit the caller, as when it has come through one.
     package var arrival: Arrival?
-    /// Whether the ACL of `/` can make this caller an administrator, which holds only on the admin port.
-    package var honorsRootACL = false
     /// Why the caller gets nothing that is open to all clients; nil for most callers.
     package var distrust: String?
     /// A sentence for the refusal of a caller without a login.

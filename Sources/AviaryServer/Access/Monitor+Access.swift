@@ -22,19 +22,12 @@ extension Monitor {
         let hasLogin = missing.isEmpty && caller.distrust == nil
         let obstacle = row.callers == .clients ? obstacle(to: caller) : nil
 
-        // Computed only on demand, because the root's ACL is read under the core's lock.
-        var isAdministrator: Bool {
-            if privileges.includesAdministrator(identities) { return true }
-            let doesRootDecide = privileges.administrators == nil && caller.honorsRootACL
-            let isKnownClient = hasLogin && !caller.logins.isEmpty
-            return doesRootDecide && isKnownClient && read { $0.isRootOwner(identities) }
-        }
+        // Clients can write the tree, so nothing in it may count here.
+        let isAdministrator = privileges.includesAdministrator(identities)
 
         let whitelist = settings.fourLetterWords
-        var isMonitor: Bool {
-            if whitelist == .unset { return caller.remote.isLoopback }
-            return (row.words + row.impliedBy).contains(where: whitelist.allows)
-        }
+        let isWhitelisted = (row.words + row.impliedBy).contains(where: whitelist.allows)
+        let isMonitor = whitelist == .unset ? caller.remote.isLoopback : isWhitelisted
 
         // A grant to an identity that proves nothing, such as an address, replaces no required login.
         var isGrantee: Bool {
@@ -47,6 +40,7 @@ extension Monitor {
             switch row.callers {
             // `FourLetterWords` applies the whitelist, which does not depend on the caller.
             case .anyone, .whitelist: true
+            case .unlessUnlisted: whitelist == .unset || isWhitelisted || isAdministrator
             case .clients: hasLogin && obstacle == nil || isAdministrator
             case .monitors: isMonitor || isAdministrator
             case .grantees: isGrantee || isAdministrator
@@ -80,41 +74,25 @@ extension Monitor {
     /// login matters.
     private func obstacle(to caller: Caller) -> String? {
         guard let arrival = caller.arrival else { return nil }
-        switch nodeAccess {
+        let remedy =
+            "To see nodes here, log in as an administrator. Set admin.nodeAccess=open only if "
+            + "everybody who reaches this port may use the tree."
+        switch reloadedSettings.withLock({ $0.admin.nodeAccess }) {
         case .open: return nil
         case .closed:
             return
                 "With admin.nodeAccess=closed, this port shows nodes only to administrators. Log in as one."
+        case nil where !caller.remote.isLoopback:
+            // A firewall that the server cannot see may keep this host from the client port.
+            return "This port shows no nodes to other hosts. \(remedy)"
         case nil:
-            return boundPorts.withLock { $0 }.obstacle(to: caller, arrival, settings).map {
-                "\($0) To see nodes here, log in as an administrator. Set admin.nodeAccess=open only if "
-                    + "everybody who reaches this port may use the tree."
-            }
+            let ports = boundPorts.withLock { $0 }
+            return ports.obstacle(toLocal: caller, arrival, settings).map { "\($0) \(remedy)" }
         }
     }
 
-    private var nodeAccess: AdminConfiguration.NodeAccess? {
-        reloadedSettings.withLock { $0.admin.nodeAccess }
-    }
-
-    package func record(_ sockets: ListeningSockets, of port: BoundPorts.Port) {
+    func record(_ sockets: ListeningSockets, of port: BoundPorts.Port) {
         boundPorts.withLock { $0.record(sockets, of: port) }
-    }
-
-    /// Whether the admin port shows nodes to other hosts, although the operator has not chosen that.
-    var isAdminPortExposed: Bool {
-        nodeAccess == nil && boundPorts.withLock { $0 }.admitOtherHosts(settings)
-    }
-
-    /// The warning for a start or a reload; nil unless `isAdminPortExposed`.
-    package var exposureWarning: String? {
-        guard isAdminPortExposed else { return nil }
-        let more =
-            privileges.administrators == nil
-            ? " and administrators= (empty, or with their identities)" : ""
-        return
-            "the admin port shows nodes to other hosts, even to those that a firewall keeps from the client port; "
-            + "set admin.nodeAccess=closed\(more) in zoo.cfg, and reload; see administrators.md"
     }
 
     package var privileges: Privileges { reloadedSettings.withLock { $0.privileges } }

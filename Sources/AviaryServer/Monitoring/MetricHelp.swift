@@ -2,9 +2,9 @@
 enum MetricHelp {
     /// Aviary's own metrics. In Prometheus they get the prefix `aviary_`, and are reported without a quorum too.
     static let own: Set<String> = [
-        "data_dir_writable", "possible_data_loss", "leader_losses", "admin_port_exposed",
+        "data_dir_writable", "possible_data_loss", "leader_losses",
         "log_writable", "sequence_numbers_used_percent", "tls_certificate_days_left",
-        "tls_reload_failed", "admin_port_claimable", "audit_lines_dropped", "memory_limit_bytes",
+        "tls_reload_failed", "audit_lines_dropped", "memory_limit_bytes",
         "memory_tree_bytes", "memory_tree_limit_bytes", "memory_buffer_bytes",
         "memory_cache_bytes", "memory_connection_bytes", "memory_watch_bytes",
         "memory_used_bytes", "memory_socket_bytes",
@@ -226,10 +226,6 @@ enum MetricHelp {
             "Days until the first of the server's certificates or their CAs expires.",
         "flags_unconfirmed":
             "1 if the server skips unresolved JVM flags on a guess that it has served its data before.",
-        "admin_port_claimable":
-            "1 if the admin port is open to other hosts, and a client can make itself an administrator there.",
-        "admin_port_exposed":
-            "1 if the admin port shows nodes to other hosts, and admin.nodeAccess is not set.",
         "backup_start_timestamp_seconds":
             "Where the continuous backup's newest restorable range begins; 0 if unknown.",
         "backup_gap_timestamp_seconds":

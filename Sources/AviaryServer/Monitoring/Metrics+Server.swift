@@ -10,10 +10,7 @@ extension Metrics {
     /// Collects all metrics.
     ///
     /// - Parameter startedAt: in monotonic milliseconds.
-    init(
-        _ driver: ServerDriver, _ configuration: ConfigurationText, startedAt: Int64,
-        isAdminPortClaimable: Bool, isAdminPortExposed: Bool
-    ) {
+    init(_ driver: ServerDriver, _ configuration: ConfigurationText, startedAt: Int64) {
         self.init()
         text("version", AviaryVersion.zooKeeperText)
         let files = (open: OwnProcess.openFileCount, limit: OwnProcess.fileLimit)
@@ -36,8 +33,6 @@ extension Metrics {
         gauge("log_dir_writable", faults.dataLogDir == nil ? 1 : 0)
         gauge("snapshot_failed", driver.disk.isSnapshotFailing ? 1 : 0)
         gauge("jute_maxbuffer_bytes", configuration.configuration.core.maximumFrameLength)
-        gauge("admin_port_claimable", isAdminPortClaimable ? 1 : 0)
-        gauge("admin_port_exposed", isAdminPortExposed ? 1 : 0)
         gauge("flags_unconfirmed", configuration.configuration.startsOnGuess ? 1 : 0)
         driver.enter { core, _, _ in addForDoctor(core) }
         let loss = driver.possibleLoss

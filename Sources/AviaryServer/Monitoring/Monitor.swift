@@ -57,13 +57,7 @@ package final class Monitor: Sendable {
 
     package var uptimeMilliseconds: Int64 { Clock.now.monotonicMilliseconds - startedAt }
 
-    package var metrics: Metrics {
-        let rootACL = read { $0.tree.acl(of: .root) }
-        let isClaimable = reloadedSettings.withLock { $0.isAdminPortClaimable(rootACL: rootACL) }
-        return Metrics(
-            driver, configuration, startedAt: startedAt, isAdminPortClaimable: isClaimable,
-            isAdminPortExposed: isAdminPortExposed)
-    }
+    package var metrics: Metrics { Metrics(driver, configuration, startedAt: startedAt) }
 
     /// False for a quota's limits and use, if the quotas' nodes inherit an ACL that is meant to hide them.
     package func isForEveryClient(_ metric: Metric) -> Bool {

@@ -69,7 +69,7 @@ package struct ApacheMigration: ParsableArguments {
                 plan.noteDifferences(of: configuration)
                 plan.noteDifferences(from: profile?.facts.release)
                 let rootACL = plan.checkData(of: configuration, live: profile?.finalFacts)
-                plan.closeAdminPort(of: configuration, rootACL: rootACL)
+                plan.noteAdministrators(of: configuration, rootACL: rootACL)
                 plan.checkDirectories(
                     of: configuration,
                     isForService: !noService && out.map(ServiceSandbox.runs) == true)

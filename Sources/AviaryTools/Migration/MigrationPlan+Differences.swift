@@ -31,7 +31,7 @@ extension MigrationPlan {
             report.add(
                 .differs, "admin port",
                 "\(configuration.admin.port ?? AdminConfiguration.defaultPort) is open on loopback only. For monitoring "
-                    + "from other machines: --set admin.serverAddress=0.0.0.0, which also closes its nodes to all but administrators"
+                    + "from other machines: --set admin.serverAddress=0.0.0.0"
             )
         }
         if settings.keys.contains(where: { Self.namesFile($0) && $0 != "dynamicConfigFile" }) {
@@ -51,43 +51,39 @@ extension MigrationPlan {
         )
     }
 
-    /// Apache's admin port has no console, so a site may have opened it to hosts that are not clients.
+    /// Apache takes the right to copy and replace the tree from the ACL of `/`. Its owners are only
+    /// reported, because any client may have added itself there.
     ///
     /// - Parameter rootACL: nil if it is unknown.
-    mutating func closeAdminPort(of configuration: ServerConfiguration, rootACL: [ACL]?) {
-        guard configuration.admin.isOpenToOtherHosts else { return }
-        let (key, closed) = (
-            AdminConfiguration.NodeAccess.key, AdminConfiguration.NodeAccess.closed.rawValue
-        )
-        propose(key, closed)
-        report.add(
-            .differs, "admin port",
-            settings[key]?.lowercased() == closed
-                ? "is open to other hosts, so its console shows nodes only to administrators (\(key)=\(closed))"
-                : "has a console, which may show nodes to other hosts; to prevent that: --set \(key)=\(closed)"
-        )
-        guard settings[Self.administratorsKey] == nil else { return }
-        let detail: String
-        if let rootACL, Self.namesOwner(rootACL) {
-            detail =
-                "is not set, so the owners of / keep their access to the admin port"
-                + (configuration.isAdminPortClaimable(rootACL: rootACL)
-                    ? ", and OTHER CLIENTS CAN MAKE THEMSELVES OWNERS" : "")
-        } else {
-            settings[Self.administratorsKey] = ""
-            detail =
-                "is empty, since the ACL of / \(rootACL == nil ? "could not be read" : "names no owner"), "
-                + "so only superusers can take snapshots on the admin port"
+    mutating func noteAdministrators(of configuration: ServerConfiguration, rootACL: [ACL]?) {
+        guard configuration.admin.isEnabled else { return }
+        let listed = configuration.privileges.administrators
+        let anyUser = configuration.security.letAnySaslUserDoX.map {
+            Identity(scheme: "sasl", id: ByteString($0))
         }
-        report.add(
-            .differs, Self.administratorsKey,
-            "\(detail); to name them: --set administrators=IDENTITY")
+        let owners = Self.owners(in: rootACL ?? []).filter { $0 != anyUser && !listed.contains($0) }
+        if owners.isEmpty, !listed.isEmpty { return }
+
+        let entries = owners.isEmpty ? ["IDENTITY"] : (listed + owners).map(\.redactedSetting)
+        var detail =
+            "the ACL of / lets nobody take or restore snapshots on the admin port. If scripts do so as "
+            + (owners.isEmpty
+                ? "a user who is no superuser" : "an owner of /, whom you trust with all data")
+            + ", add this line to the new zoo.cfg: administrators=\(entries.joined(separator: ";"))"
+        if owners.contains(where: { $0.scheme == "digest" }) {
+            detail += " (getAcl / shows each HASH)"
+        }
+        report.add(.differs, "administrators", detail)
     }
 
-    private static func namesOwner(_ acl: [ACL]) -> Bool {
-        Dictionary(grouping: acl, by: \.identity).contains { identity, entries in
-            identity.isAuthenticated && Permissions(entries.map(\.permissions)).isSuperset(of: .all)
+    /// The users to whom an ACL gives all permissions by name, in its order.
+    private static func owners(in acl: [ACL]) -> [Identity] {
+        var owners: [Identity] = []
+        for user in acl.map(\.identity) where user.isAuthenticated && !owners.contains(user) {
+            let granted = Permissions(acl.filter { $0.identity == user }.map(\.permissions))
+            if granted.isSuperset(of: .all) { owners.append(user) }
         }
+        return owners
     }
 
     /// Loads the data as a start would.

@@ -7,8 +7,6 @@ struct MigrationPlan {
     static let jaasKey = "java.security.auth.login.config"
     static let dataKeys = ["dataDir", "dataLogDir"]
     static let ipv4Key = "listenOnIPv4Only"
-    /// Its empty value has a meaning.
-    static let administratorsKey = "administrators"
     static let subject = "the configuration"
     private static let ipv4Property = "java.net.preferIPv4Stack"
     /// Properties with which Java itself restricts who is admitted.
@@ -38,7 +36,7 @@ struct MigrationPlan {
             reportIgnored(key, "Apache ignores it where it is written")
         }
         for (key, value) in applied.merging(changes, uniquingKeysWith: { $1 }).sorted(by: <) {
-            if changes[key] == "", key != Self.administratorsKey {
+            if changes[key] == "" {
                 report.add(.lost, key, "removed with --set")
             } else if changes[key] == nil, ConfigurationKey.named(key)?.isOwn == true {
                 reportIgnored(key, "Apache does not know it")

@@ -1,10 +1,14 @@
-"""Who may do what: each entry of the server's table of actions, for each kind of caller on each kind of site."""
+"""Who may do what: each entry of the server's table of actions, for each kind of caller on each kind of site.
+
+If EARLIER_AVIARY names the `aviary` of 1.1.0, the tests of `Gains` also check that release's column of their table.
+"""
 
 import base64
 import concurrent.futures
 import contextlib
 import json
 import os
+import shlex
 import shutil
 import socket
 import ssl
@@ -69,9 +73,9 @@ class SiteCase(InitCase):
 
 class Sites(SiteCase):
     def test_plain(self):
-        """Nobody is named, so the root's owner has the admin port, and nobody the client port."""
+        """Nobody is named, so the root's owner is an ordinary client on both ports."""
         self.start(*actions.sole_member())
-        self.check(with_password, administrators=(), grantees=(), over_http={"owner": "administrator"})
+        self.check(with_password, administrators=(), grantees=())
 
     def test_password(self):
         self.start(*actions.sole_member(), *privileges(digest))
@@ -180,6 +184,7 @@ class Sites(SiteCase):
         return standing in {
             "anyone": ("stranger", "client", "grantee", "administrator"),
             "anyone, if whitelisted": (),
+            "administrators; anyone, unless a whitelist lacks the word": ("administrator",),
             "clients and administrators": ("client", "grantee", "administrator"),
             "administrators and monitors": ("administrator",),
             "administrators and grantees": ("grantee", "only a grantee", "administrator"),
@@ -220,8 +225,10 @@ class Sites(SiteCase):
                                what="that the comparison ends")
 
 
-class GuardedSites(SiteCase):
-    """The nodes are open, and so is the admin port. Only the client port keeps outsiders away."""
+class OpenSiteCase(SiteCase):
+    """The nodes are open, and the admin port listens on every address."""
+
+    template = None
 
     def setUp(self):
         super().setUp()
@@ -241,6 +248,7 @@ class GuardedSites(SiteCase):
             NO_WORDS, harness.SUPER_DIGEST, "preAllocSize=64", "admin.serverAddress=0.0.0.0", *self.keys.stores(),
             "admin.portUnification=true", f"secureClientPort={secure_port}", *settings)
         self.addCleanup(self.server.stop)
+        self.server.template = self.template or self.server.template
         if not has_plain_port:
             lines = self.server.configuration.read_text().splitlines(keepends=True)
             self.server.configuration.write_text("".join(line for line in lines if not line.startswith("clientPort")))
@@ -305,8 +313,10 @@ class GuardedSites(SiteCase):
         self.append(*lines)
         self.ends(0, "reload", self.server.hosts, *SUPER)
 
-    def test_an_address(self):
-        self.open_site("secureClientPortAddress=127.0.0.1", "ssl.clientAuth=want", *privileges(digest))
+
+class GuardedSites(OpenSiteCase):
+    def test_other_hosts_see_no_nodes_even_if_a_client_port_admits_them(self):
+        self.open_site("clientPortAddress=0.0.0.0", *privileges(digest))
         self.assert_kept_out(self.visitor())
         self.assert_admitted(self.visitor(host="localhost"))
         self.assert_admitted(self.visitor("ops"))
@@ -333,38 +343,21 @@ class GuardedSites(SiteCase):
         self.keys.join("both.crt", "ca.crt", "members.crt")
         settings = (*self.keys.stores("member.pem", "both.crt", "ssl.quorum."), "admin.needClientAuth=true",
                     f"ssl.crlFile={self.keys / self.keys.revoke('ca', 'former')}")
-        for more in ((), ("clientPortAddress=0.0.0.0", "enforce.auth.enabled=true", "enforce.auth.schemes=x509")):
-            self.open_site(*settings, *more)
-            self.assert_admitted(self.visitor(certificate="app"))
-            self.assertEqual([401, 401], [self.status(self.visitor(certificate=name)) for name in ("member", "former")])
+        for more in ((), ("enforce.auth.enabled=true", "enforce.auth.schemes=x509")):
+            self.open_site(*settings, *more, has_plain_port=bool(more))
+            self.assert_admitted(self.visitor(certificate="app", host="localhost"))
+            self.assertEqual(401, self.status(self.visitor(certificate="app")))
+            for name in ("member", "former"):
+                self.assertEqual(401, self.status(self.visitor(certificate=name, host="localhost")), name)
 
     def test_an_optional_certificate_keeps_nobody_out(self):
-        self.open_site("ssl.clientAuth=want")
-        self.assert_admitted(self.visitor())
-
-    def test_a_client_port_on_one_address_counts_there(self):
-        self.open_site(f"clientPortAddress={ADDRESS}")
-        self.assert_admitted(self.visitor())
+        self.open_site("ssl.clientAuth=want", has_plain_port=False)
         self.assert_admitted(self.visitor(host="localhost"))
 
-    def test_a_firewall_needs_the_key_that_the_log_and_the_doctor_advise(self):
-        self.open_site("clientPortAddress=0.0.0.0")
-        self.assert_admitted(self.visitor())
-        doctor = ("doctor", self.server.hosts, "--only", "open-admin-port", "--seconds", "0", *SUPER)
-        for text in (self.server.log_text(), self.value(*doctor, code=1)["advice"]):
-            self.assertIn("admin.nodeAccess=closed and administrators=", text)
-        self.reload("administrators=")
-        self.ends(1, *doctor)
-        self.reload("admin.nodeAccess=closed")
-        self.ends(0, *doctor)
-        self.assert_kept_out(self.visitor())
-        self.assertEqual(401, self.status(self.visitor(host="localhost")))
-
-    def test_the_closed_port_serves_the_roots_owner_and_grants(self):
+    def test_the_closed_port_serves_grants_but_not_the_roots_owner(self):
         self.open_site("admin.nodeAccess=closed", f"feed.g.identity=ip:{ADDRESS}", "feed.g.path=/vault")
-        self.ends(0, "shell", "--server", self.server.hosts, "setAcl", "/", f"{digest('owner')}:cdrwa")
-        self.assert_admitted(self.visitor("owner"))
-        self.assertIn(SECRET, self.ask(self.visitor("owner"), "GET /commands/snapshot")[1])
+        self.ends(0, "shell", "--server", self.server.hosts, "setAcl", "/", f"{digest('owner')}:cdrwa,world:anyone:r")
+        self.assert_kept_out(self.visitor("owner", host="localhost"))
         self.assertEqual(200, self.status(self.visitor(), "GET /api/changes"))
 
     def test_the_open_port_still_requires_an_enforced_login(self):
@@ -372,14 +365,91 @@ class GuardedSites(SiteCase):
         self.assertEqual([401, 200], [self.status(self.visitor(user)) for user in (None, "user")])
 
 
+class Gains(OpenSiteCase):
+    """Nobody may do more on the admin port than with 1.1.0.
+
+    `n` stands for seeing nodes, `s` for taking a snapshot, and `h` for reading the digests. The columns are a stranger,
+    the root's owner and `ops`, first on loopback and then from another address.
+    """
+
+    ROUTES = {"n": "GET /api/node", "s": "GET /commands/snapshot", "h": "GET /commands/hash"}
+    ALL_ADDRESSES = "clientPortAddress=0.0.0.0"
+    OPS = f"administrators={digest('ops')}"
+    LOGIN = "enforce.auth.enabled=true enforce.auth.schemes=x509,digest"
+    # The settings; the rights with 1.1.0; the rights now.
+    TABLE = (
+        ("",
+         "nh nsh nh   h  nsh h",
+         "n  n   n    -  -   -"),
+        (f"{ALL_ADDRESSES} 4lw.commands.whitelist=hash",
+         "nh nsh nh   nh nsh nh",
+         "nh nh  nh   h  h   h"),
+        (f"{ALL_ADDRESSES} {OPS}",
+         "nh nh  nsh  nh nh  nsh",
+         "n  n   nsh  -  -   nsh"),
+        (f"{ALL_ADDRESSES} {LOGIN}",
+         "h  nsh nh   h  nsh nh",
+         "-  n   n    -  -   -"),
+        (f"admin.nodeAccess=closed {OPS}",
+         "h  h   nsh  h  h   nsh",
+         "-  -   nsh  -  -   nsh"),
+        ("admin.nodeAccess=open",
+         "nh nsh nh   nh nsh nh",
+         "n  n   n    n  n   n"),
+        (f"admin.nodeAccess=open {LOGIN}",
+         "h  nsh nh   h  nsh nh",
+         "-  n   n    -  n   n"),
+    )
+
+    def rights(self, settings):
+        self.open_site(*settings.split())
+        acl = [*rawclient.ANYONE, (31, *digest("owner").split(":", 1))]
+        reply = self.app.call(operations.SET_ACL, rawclient.text("/") + rawclient.acl_list(acl) + bytes(4))
+        self.assertEqual(rawclient.OK, reply.error)
+        callers = [self.visitor(user, host=host) for host in ("localhost", ADDRESS) for user in (None, "owner", "ops")]
+        # A snapshot that follows another too soon is permitted, but gets 429.
+        return ["".join(right for right, route in self.ROUTES.items() if self.status(caller, route) in (200, 429)) or "-"
+                for caller in callers]
+
+    def test_each_caller_has_at_most_its_earlier_rights(self):
+        for settings, before, now in self.TABLE:
+            with self.subTest(settings):
+                rights = self.rights(settings)
+                self.assertEqual(now.split(), rights)
+                for earlier, present in zip(before.split(), rights, strict=True):
+                    self.assertLessEqual(set(present) - {"-"}, set(earlier))
+
+    @unittest.skipUnless(os.environ.get("EARLIER_AVIARY"), "EARLIER_AVIARY is not set")
+    def test_the_earlier_release_gives_the_rights_in_the_table(self):
+        self.template = f"{shlex.quote(os.path.abspath(os.environ['EARLIER_AVIARY']))} server {{cfg}}"
+        for settings, before, _ in self.TABLE:
+            with self.subTest(settings):
+                self.assertEqual(before.split(), self.rights(settings))
+
+    def test_without_a_whitelist_anyone_reads_the_digests(self):
+        self.server, self.http = admin.standalone("admin.serverAddress=0.0.0.0")
+        self.addCleanup(self.server.stop)
+        self.server.configuration.write_text(self.server.configuration.read_text().replace("4lw.", "#4lw."))
+        self.server.start()
+        self.assertIn("digests", self.http.command("hash"))
+        self.assertEqual(200, self.status(Caller(host=ADDRESS), "GET /commands/hash"))
+
+
 class Rules(SiteCase):
-    def test_a_reload_moves_the_admin_port_from_the_roots_owner_to_the_administrators(self):
-        server = self.start(harness.SUPER_DIGEST, "admin.serverAddress=0.0.0.0")
+    def test_the_refusal_of_the_digests_names_the_whitelist(self):
+        self.start()
+        self.assertIn("add hash to its 4lw.commands.whitelist", self.http.command("hash")["error"])
+        self.assertIn("/commands/hash", self.http.ask("/commands")[2])
+        for spelling in ("hash/", "/hash", "%68ash", "HASH", "hash?a=b"):
+            self.assertNotIn('"digests"', self.http.ask(f"/commands/{spelling}")[2], spelling)
+
+    def test_the_refusal_of_the_roots_owner_names_the_line_that_a_reload_applies(self):
+        server = self.start(harness.SUPER_DIGEST)
         owner, ops = with_password("owner"), with_password("ops")
         self.ends(0, "shell", "--server", server.hosts, *owner.options, "setAcl", "/", "world:anyone:cdrwa,auth::cdrwa")
-        doctor = ("doctor", server.hosts, "--only", "open-admin-port", "--seconds", "0", *SUPER)
-        self.assertEqual("serious", self.value(*doctor, code=1)["severity"])
-        self.assertEqual([200, 403], [each.status("GET /api/changes", self.http.port) for each in (owner, ops)])
+        status, _, text = self.http.ask("/commands/snapshot", headers={"Authorization": owner.header})
+        self.assertEqual(403, status)
+        self.assertIn("administrators=digest:owner:HASH", text)
         self.assertIn("administrators=digest:owner:HASH", self.refusal("changes", "/", *owner.options))
         self.assertIn("administrators=digest:owner:HASH", server.log_text())
 
@@ -388,15 +458,8 @@ class Rules(SiteCase):
         self.append(f"administrators={digest('ops')}", "maxCnxns=77")
         self.assertIn("need a restart: maxCnxns", self.ends(0, "reload", server.hosts, *SUPER))
         self.assertEqual([403, 200], [each.status("GET /api/changes", self.http.port) for each in (owner, ops)])
-        self.ends(0, *doctor)
         shown = server.log_text() + self.http.ask("/api/settings")[2] + self.http.ask("/commands/icfg")[2]
         self.assertEqual([], [secret for secret in ("hunter2", digest("ops")[11:]) if secret in shown])
-
-    def test_a_reload_warns_if_the_roots_owners_regain_their_powers(self):
-        server = self.start(harness.SUPER_DIGEST, "administrators=")
-        server.configuration.write_text(server.configuration.read_text().replace("administrators=\n", ""))
-        self.ends(0, "reload", server.hosts, *SUPER)
-        self.assertIn("administrators is no longer set", server.log_text())
 
     def test_whitelisted_words_show_no_private_path_to_the_roots_owner(self):
         server = self.start(harness.SUPER_DIGEST, "4lw.commands.whitelist=mntr,conf,cons,dirs,hash,load")
@@ -424,12 +487,22 @@ class Rules(SiteCase):
         self.assertEqual(401, with_password("grantee").status("GET /api/node", self.http.port))
         self.assertRegex(server.log_text(), "a grant opens the feed.*digest:grantee")
 
-    def test_the_roots_acl_gives_nothing_to_a_sasl_header(self):
+    def test_the_roots_acl_gives_nothing_to_a_sasl_user(self):
         server, owner = self.start(*self.sasl_settings()), self.with_sasl("owner")
         self.ends(0, "shell", "--server", server.hosts, *owner.options, "setAcl", "/", "auth::cdrwa")
         self.assertEqual(403, owner.status("GET /api/history", self.http.port))
         cookie = self.http.send("login", {"user": "owner", "password": "pw"})[2]["Cookie"]
-        self.assertEqual(200, Caller().status("GET /api/history", self.http.port, cookie))
+        self.assertEqual(403, Caller().status("GET /api/history", self.http.port, cookie))
+
+    def test_the_owner_of_every_open_node_cannot_reach_the_members_node(self):
+        """Its ACL would let a client add a member of its own, and so copy the tree."""
+        server = self.start(*actions.sole_member(), "acl.inherit=/")
+        shell = ("shell", "--server", server.hosts, *with_password("owner").options)
+        for path in ("/zookeeper/quota", "/zookeeper", "/"):
+            self.ends(0, *shell, "setAcl", path, "auth::cdrwa")
+        for command in ("setAcl /zookeeper/config auth::cdrwa", "delete /zookeeper/config", "set /zookeeper/config x",
+                        "create /zookeeper/config/child", "reconfig -add 9=127.0.0.1:1:2:observer;3"):
+            self.ends(1, *shell, *command.split())
 
     def test_guesses_are_throttled_even_if_the_roots_acl_lists_them(self):
         server = self.start(*privileges(digest), *self.sasl_settings())

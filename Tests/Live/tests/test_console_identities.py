@@ -102,8 +102,12 @@ class Certificates(Case):
         self.assertEqual([403, 403, 401], [visitor.ask(snapshot)[0] for visitor in (alice, dave, self.admin)])
         acl = rawclient.acl_list([*rawclient.ANYONE, *only_for('x509', ALICE)])
         self.assertEqual(rawclient.OK, client.call(SET_ACL, rawclient.text('/') + acl + struct.pack('>i', -1)).error)
-        self.assertEqual([403, 401], [visitor.ask(snapshot)[0] for visitor in (dave, self.admin)])
-        self.assertEqual(200, alice.exchange(snapshot, 'GET', {})[0])
+        self.assertEqual([403, 403, 401], [visitor.exchange(snapshot, 'GET', {})[0] for visitor in (alice, dave, self.admin)])
+
+    def test_a_certificate_that_the_configuration_names_takes_a_snapshot(self):
+        self.start(*BOTH, f'administrators=x509:{ALICE}')
+        self.assertEqual([200, 403], [self.visitor(name).exchange('/commands/snapshot', 'GET', {})[0]
+                                      for name in ('client.pem', 'client-chain.pem')])
 
     def test_a_certificate_logs_in_and_its_cookie_is_worth_nothing_without_it(self):
         self.start(*BOTH)

@@ -8,6 +8,7 @@ import subprocess
 import unittest.mock
 
 import harness
+from harness import operations
 from harness.background_writer import BackgroundWriter
 from harness.marks import needs_apache, needs_apache_39, needs_kazoo
 from harness.secured import DEFAULT_TIMEOUTS, SecuredCase
@@ -136,24 +137,26 @@ class SavedCommandLines(ToolCase):
         subjects = {each["subject"] for each in report["lost"] + report["differs"]}
         self.assertLessEqual({"-javaagent:/exporter.jar", "JMX on port 9010", "purging", "admin port"}, subjects)
 
-    def test_an_admin_port_for_other_hosts_is_closed_and_stays_with_the_roots_owner(self):
-        def written(*changes, address="0.0.0.0"):
-            self.migrate(f"-Dzookeeper.admin.serverAddress={address}", "out", "--overwrite",
-                         *(f"--set={each}" for each in changes))
+    def test_the_roots_owners_are_reported_with_their_line_and_not_made_administrators(self):
+        def advice(*changes, flags=""):
+            report = self.migrate(flags, "out", "--overwrite", *(f"--set={each}" for each in changes))
             lines = (self.folder / "out/zoo.cfg").read_text().splitlines()
-            return [line for line in lines if line.startswith(("admin.nodeAccess", "administrators"))]
+            self.assertEqual(list(changes), [line for line in lines if line.startswith(("admin.node", "administrators"))])
+            return "".join(each["detail"] for each in report["differs"] if each["subject"] == "administrators")
 
-        closed = ["admin.nodeAccess=closed", "administrators="]
-        chosen = ["admin.nodeAccess=open", "administrators=sasl:a"]
-        self.assertEqual([], written(address="127.0.0.1"))
-        self.assertEqual(closed, written())
-        self.assertEqual(chosen, written(*chosen))
         server = harness.Server(("preAllocSize=64",), directory=self.folder).start()
         self.addCleanup(server.stop)
-        for acl, lines in (("world:anyone:cdrwa,auth::r", closed), ("auth::cdrwa", closed[:1])):
-            self.ends(0, "shell", "--server", server.hosts, "--auth", "digest:owner:pw", "setAcl", "/", acl)
-            self.assertEqual(lines, written())
-        self.assertEqual(closed, written("administrators="))
+        set_root = ("shell", "--server", server.hosts, "--auth", "digest:owner:pw", "setAcl", "/")
+        self.ends(0, *set_root, "world:anyone:cdrwa,auth::r")
+        self.assertIn("administrators=IDENTITY", advice())
+
+        self.ends(0, *set_root, "auth::cdr,auth::wa")
+        owner = f"digest:{operations.digest_id('owner', 'pw')}"
+        for flags in ("", "-Dzookeeper.admin.serverAddress=0.0.0.0"):
+            self.assertIn("administrators=digest:owner:HASH", advice(flags=flags))
+        self.assertIn("administrators=sasl:a;digest:owner:HASH", advice("administrators=sasl:a"))
+        self.assertEqual("", advice(f"administrators={owner}"))
+        self.assertEqual("", advice(flags="-Dzookeeper.admin.enableServer=false"))
 
     def test_what_apache_ignores_is_reported_and_does_not_come_alive(self):
         keys = ("quorum.auth.enableSasl", "requireClientAuthScheme", "sslQuorum", "initialTree.closeRoot")

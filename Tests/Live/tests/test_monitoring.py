@@ -10,7 +10,7 @@ import subprocess
 import unittest
 
 import harness
-from harness import admin, ensembles, rawclient
+from harness import admin, ensembles, operations, rawclient
 from harness.rawclient import ANYONE, EPHEMERAL, GET_DATA
 
 RECORDED = harness.FIXTURES / 'operations'
@@ -32,7 +32,7 @@ DIFFERENCES = (
     (r'monitor ((log|\w+_dir)_writable|disk_(free|size)_bytes|sequence_numbers_used_percent): added', "They are Aviary's own."),
     (r'monitor (memory_\w+|\w*election_\w+_total|leader_(id|losses|round_trip_seconds)|possible_data_loss): added',
      "They are Aviary's own."),
-    (r'monitor (slow_requests_total|admin_port_\w+|flags_unconfirmed|standard_response_max_bytes): added',
+    (r'monitor (slow_requests_total|flags_unconfirmed|standard_response_max_bytes): added',
      "They are Aviary's own, for aviary doctor."),
     (r'monitor (root_(open|locked)|large_(responses|proposals)_total): added', "They are Aviary's own, for aviary doctor."),
     (r'monitor (keeper_extensions|backup_\w+|snapshot_failed|jute_maxbuffer_bytes): added', "They are Aviary's own."),
@@ -45,7 +45,7 @@ DIFFERENCES = (
 
 # Recorded requests, some by the scheme they log in with, that are answered otherwise on purpose: the status, and the
 # reason.
-STRANGERS = 'Whoever is not named in the ACL of / neither copies the tree nor replaces it.'
+STRANGERS = 'Only administrators copy or replace the tree.'
 OTHER_ANSWERS = {
     ('POST', '/commands/ruok'): (405, 'Apache fails with a null pointer.'),
     ('GET', '/'): (200, 'The console is there.'),
@@ -240,17 +240,17 @@ class Snapshots(unittest.TestCase):
         file = server.data / 'version-2' / f'snapshot.{int(headers["last_zxid"], 16):x}'
         self.assertEqual(str(file.stat().st_size), headers['snapshot_size'])
 
-    def test_the_acl_of_the_root_makes_administrators(self):
-        client = self.start().client()
-        self.assertEqual(403, self.ask('bob:secret')[0])
+    def test_the_configuration_makes_administrators_and_the_acl_of_the_root_does_not(self):
+        client = self.start(f'administrators=digest:{operations.digest_id("ops", "secret")}').client()
         client.authenticate('digest', 'bob:secret')
         acl = (*ANYONE, (31, 'auth', ''))
         self.assertEqual(rawclient.OK, client.call(SET_ACL, rawclient.text('/') + rawclient.acl_list(acl)
                                                    + (-1).to_bytes(4, 'big', signed=True)).error)
-        self.assertEqual(200, self.ask('bob:secret')[0])
-        self.assertEqual(403, self.ask('bob:guessed')[0])
-        # He may, but sends no snapshot.
-        self.assertEqual(400, self.ask('bob:secret', method='POST', command='restore')[0])
+        for user in ('bob:secret', 'ops:guessed'):
+            self.assertEqual([403, 403], [self.ask(user)[0], self.ask(user, method='POST', command='restore')[0]])
+        self.assertEqual(200, self.ask('ops:secret')[0])
+        # The restore is permitted, but has no snapshot.
+        self.assertEqual(400, self.ask('ops:secret', method='POST', command='restore')[0])
 
     def test_snapshots_can_be_refused(self):
         self.start('admin.snapshot.enabled=false')
