@@ -407,9 +407,11 @@ class Gains(OpenSiteCase):
         reply = self.app.call(operations.SET_ACL, rawclient.text("/") + rawclient.acl_list(acl) + bytes(4))
         self.assertEqual(rawclient.OK, reply.error)
         callers = [self.visitor(user, host=host) for host in ("localhost", ADDRESS) for user in (None, "owner", "ops")]
+        return ["".join(right for right in self.ROUTES if self.has_right(caller, right)) or "-" for caller in callers]
+
+    def has_right(self, caller, right):
         # A snapshot that follows another too soon is permitted, but gets 429.
-        return ["".join(right for right, route in self.ROUTES.items() if self.status(caller, route) in (200, 429)) or "-"
-                for caller in callers]
+        return self.status(caller, self.ROUTES[right]) in (200, 429)
 
     def test_each_caller_has_at_most_its_earlier_rights(self):
         for settings, before, now in self.TABLE:

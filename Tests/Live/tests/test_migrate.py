@@ -141,7 +141,8 @@ class SavedCommandLines(ToolCase):
         def advice(*changes, flags=""):
             report = self.migrate(flags, "out", "--overwrite", *(f"--set={each}" for each in changes))
             lines = (self.folder / "out/zoo.cfg").read_text().splitlines()
-            self.assertEqual(list(changes), [line for line in lines if line.startswith(("admin.node", "administrators"))])
+            written = [line for line in lines if line.startswith(("admin.nodeAccess", "administrators"))]
+            self.assertEqual(list(changes), written)
             return "".join(each["detail"] for each in report["differs"] if each["subject"] == "administrators")
 
         server = harness.Server(("preAllocSize=64",), directory=self.folder).start()
