@@ -195,9 +195,11 @@ package struct WatchTable: Sendable {
 
     // MARK: Views
 
-    /// The slots of connections with a watch on exactly this path.
+    /// The slots of connections with a watch on this path, or a recursive watch above it.
     func watchers(of path: RawSpan) -> [UInt32] {
-        find(path).map { paths[Int($0)].watchers.all.map(\.slot) } ?? []
+        var slots = find(path).map { paths[Int($0)].watchers.all.map(\.slot) } ?? []
+        collectRecursive(above: path, into: &slots)
+        return slots
     }
 
     /// Lists the watched paths from a position on, until about `count` watches are listed.

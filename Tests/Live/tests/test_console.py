@@ -1,5 +1,5 @@
 """The console in a browser: it shows what is there, as it happens, and takes nothing for markup."""
-from harness import browser, rawclient
+from harness import browser, operations, rawclient
 from harness.browser import DATA, KEPT_MILLISECONDS, MARKUP, TOO_WIDE, TURNED, WIDTHS
 from harness.rawclient import DELETE, EPHEMERAL, GET_DATA, SET_DATA
 
@@ -53,6 +53,14 @@ class Console(browser.Browser):
         self.wait_for('/worker', 'td')
         self.open('watches')
         self.wait_for(f'{watcher.session[0]:#x}', 'td')
+
+    def test_a_recursive_watch_above_a_node_counts_among_its_watchers(self):
+        server = self.start_as_superuser()
+        watcher = server.client(timeout_milliseconds=KEPT_MILLISECONDS)
+        watcher.create('/worker', b'data')
+        watcher.call(*operations.add_watch('/'))
+        self.open('tree', path='/worker')
+        self.wait_for(f'session {watcher.session[0]:#x}', '.facts dd')
 
     def test_json_is_shown_digit_for_digit(self):
         client = self.start().client(timeout_milliseconds=KEPT_MILLISECONDS)
