@@ -79,6 +79,8 @@ package struct StepEffects: ~Copyable, Sendable {
         case quotaExceeded(QuotaExcess)
         /// A write was rejected because the tree has reached a voter's memory limit.
         case treeFull(bytes: Int, wanted: Int, limit: TreeLimit)
+        /// The ACL of the root kept a client from creating a node.
+        indirect case topLevelNodeRefused(RefusedTopLevelNode)
         /// A parent is running out of sequence numbers, or has none left.
         case sequenceNumbers(below: Path, left: Int32)
         case connectionEnded(EndedConnection)

@@ -119,7 +119,7 @@ extension DoctorCheck {
             return .all([
                 (
                     .remark, "Nodes that are open to every client were not looked for.",
-                    "Only an administrator may list them, from a member that serves."
+                    "To list them, run aviary doctor as an administrator, while a member serves."
                 )
             ])
         }
@@ -133,11 +133,13 @@ extension DoctorCheck {
         if !open.tops.isEmpty {
             let more = open.omittedTopCount > 0 ? ", and \(open.omittedTopCount) more" : ""
             let tops = open.tops.map { Path($0).shown }.joined(separator: ", ")
+            let coversAll = facts.members.contains { $0.now.inheritedPaths == [.root] }
+            let first = coversAll ? "" : "set acl.inherit=/ on all members, and then "
             found.append(
                 (
                     .remark,
                     "Despite acl.inherit, every client has access to \(Words.count(open.count, "node")), at or below \(tops)\(more).",
-                    "Unless that is meant, give each to its owner with aviary shell setAcl. Never use -R on / or /zookeeper; see tenants.md."
+                    "Unless that is meant, \(first)give each to its owner with aviary shell setAcl. Never use -R on / or /zookeeper; see tenants.md."
                 ))
         }
         return .all(found)

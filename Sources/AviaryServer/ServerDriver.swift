@@ -425,6 +425,7 @@ final class ServerDriver: Sendable {
                 ])
         case .treeFull(let bytes, let wanted, let limit):
             logFullTree(bytes: bytes, wanted: wanted, limit)
+        case .topLevelNodeRefused(let refused): logger.log(refused)
         case .sequenceNumbers(let parent, 0):
             logger.warning(
                 "sequential creates are refused, as their parent's sequence counter is exhausted; see \"Sequence numbers run out\" in operate.md",

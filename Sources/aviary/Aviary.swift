@@ -22,7 +22,7 @@ struct Aviary: AsyncParsableCommand {
                   Serve 127.0.0.1:2181, keeping data in ./aviary-data.
               aviary server /etc/zookeeper/conf/zoo.cfg
                   Serve as the file says.
-              aviary init orders --servers zk1.example,zk2.example,zk3.example --clients app --closed-root
+              aviary init orders --servers zk1.example,zk2.example,zk3.example --clients app
                   Make an encrypted ensemble: certificates, a zoo.cfg for each server, and clients.
               aviary migrate
                   Say what a move from the Apache server on this machine would change.

@@ -163,28 +163,31 @@ struct ACLInheritanceTests {
         harness.core.checkInvariants()
     }
 
-    @Test func `open nodes are counted within the listed paths, and named by their tops`() {
+    @Test func `open nodes are counted in the whole tree, and named by their tops`() {
         let (harness, client) = Self.server(inheriting: [])
         client.make("/app/old", "/app/old/child", "/app/older", "/elsewhere")
         client.refusal(of: .create("/app/closed", acl: Self.own))
         client.refusal(of: .create("/app/closed/read", acl: Self.own + ACL.readableByAll))
+        for path in ["/zookeeper/quota", "/zookeeper", "/"] {
+            client.refusal(of: Self.setACL(path, Self.own))
+        }
 
         let open = OpenNodes(
-            in: harness.core.tree.snapshot, within: ACLInheritance(["/app", "/job"]))
-        #expect(open.count == 4 && open.missing == ["/job"])
-        #expect(Set(open.tops) == ["/app/old", "/app/older", "/app/closed/read"])
+            in: harness.core.tree.snapshot, inheriting: ACLInheritance(["/app", "/job"]))
+        #expect(open.count == 5 && open.missing == ["/job"])
+        #expect(Set(open.tops) == ["/app/old", "/app/older", "/app/closed/read", "/elsewhere"])
     }
 
     @Test func `a root and a member list that clients can only read are not open`() {
         let (harness, client) = Self.server(inheriting: ["/"])
         let everything = ACLInheritance(["/"])
-        let atFirst = OpenNodes(in: harness.core.tree.snapshot, within: everything)
+        let atFirst = OpenNodes(in: harness.core.tree.snapshot, inheriting: everything)
         #expect(atFirst.tops == ["/", "/zookeeper", "/zookeeper/quota"])
 
         for path in ["/", "/zookeeper", "/zookeeper/quota"] {
             client.refusal(of: Self.setACL(path, Self.own + ACL.readableByAll))
         }
-        let open = OpenNodes(in: harness.core.tree.snapshot, within: everything)
+        let open = OpenNodes(in: harness.core.tree.snapshot, inheriting: everything)
         #expect(open.tops == ["/zookeeper/quota"])
     }
 }

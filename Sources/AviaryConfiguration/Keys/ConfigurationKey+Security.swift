@@ -87,7 +87,7 @@ extension ConfigurationKey {
         ConfigurationKey(
             "acl.inherit", .optionalText(\.security.aclInheritText),
             "Paths, comma-separated, below which a node that is created with the default ACL [gets its parent's](tenants.md#inherit-acls).",
-            example: "/app,/jobs", note: "Aviary's own key.")
+            example: "/", note: "Aviary's own key.")
         ConfigurationKey(
             SessionSecretKeys.fileKey, .optionalText(\.security.sessionSecret.file),
             "A file with the secret that [protects sessions](tenants.md#protect-the-sessions-of-a-running-ensemble); the same on all members.",

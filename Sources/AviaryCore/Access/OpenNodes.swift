@@ -1,6 +1,7 @@
 import AviaryWire
 
-/// The nodes that `acl.inherit` is meant to protect, and whose ACL has an entry for `world`.
+/// The nodes whose ACL has an entry for `world`. Those outside the paths of `acl.inherit` count too,
+/// because an application that arrives later is easily left out of that key.
 package struct OpenNodes: Hashable, Sendable, Codable {
     private static let maximumTops = 10
     private static let maximumPathBytes = 256
@@ -14,11 +15,10 @@ package struct OpenNodes: Hashable, Sendable, Codable {
     package private(set) var missing: [String] = []
 
     /// O(nodes), so call it outside the lock.
-    package init(in tree: TreeSnapshot, within inheritance: ACLInheritance) {
+    package init(in tree: TreeSnapshot, inheriting inheritance: ACLInheritance) {
         var top: [UInt8]?
         var unseen = inheritance.paths.filter { $0 != .root }
         tree.forEachACL { path, acl in
-            guard inheritance.passesOn(from: path) else { return }
             if let index = unseen.firstIndex(where: { path.isWithin($0.bytes) }) {
                 unseen.remove(at: index)
             }

@@ -15,7 +15,13 @@ extension WritePreparer {
 
         let parentPath = request.path.extracting(first: parentLength)
         guard let parent = lookUp(parentPath, in: tree) else { throw .noNode }
-        try checkAccess(to: parent.state, .create, writing: request.path, for: requester, in: tree)
+        do {
+            try checkAccess(
+                to: parent.state, .create, writing: request.path, for: requester, in: tree)
+        } catch {
+            if parentLength == 0 { noteRefusal(ofTopLevel: request.path, mode, requester, tree) }
+            throw error
+        }
 
         // The record has the substituted ACL, so a member or a tool that applies it needs no such rule.
         let inherits =

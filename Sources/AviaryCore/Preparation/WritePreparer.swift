@@ -48,6 +48,7 @@ struct WritePreparer: ~Copyable, Sendable {
     var quotaNoticeTimes: [Path: Int64] = [:]
     /// Rate-limits notices of creates rejected because the parent is out of sequence numbers.
     var sequenceNotices = NoticePace()
+    var topLevelNotices = NoticePace()
     /// See `ServerCore.isHandedOnByAddress`.
     private let isHandedOnByAddress: any Sendable = true
 

@@ -287,7 +287,8 @@ extension Simulator {
             checkUndisturbed(report, of: server)
         case .quotaExceeded, .roleChanged, .sequenceNumbers, .connectionEnded,
             .audited, .treeChanged, .loginFailed, .kerberosToken, .multiReadRefused,
-            .extensionsBlocked, .supportersChanged, .drainIncomplete, .endingSessions:
+            .extensionsBlocked, .supportersChanged, .drainIncomplete, .endingSessions,
+            .topLevelNodeRefused:
             break
         }
     }

@@ -4,8 +4,11 @@ struct ClientTexts {
     let ensemble: String
     /// The connect string.
     let servers: String
-    /// The node that the client owns if the root is closed (`--closed-root`).
-    let subtree: String?
+    let access: ClientAccess
+
+    private var subtree: String? { access.subtree(of: client) }
+    /// The connect string for programs. Aviary's tools read the one without a chroot from `properties`.
+    private var chrooted: String { servers + (subtree ?? "") }
 
     /// Settings for clients in Java.
     var properties: String {
@@ -29,22 +32,22 @@ struct ClientTexts {
         `\(client).pem` is the certificate with its private key: anyone who has this file can act as `\(client)`. `ca.pem`
         has the CA of the servers. Keep both where the client runs, and name them with their absolute paths.
 
-        Servers: `\(servers)`
+        Servers: `\(chrooted)`
 
         **Java**
 
-            zkCli.sh -client-configuration client.properties -server \(servers)
+            zkCli.sh -client-configuration client.properties -server \(chrooted)
 
         In a program, `client.properties` goes to `new ZKClientConfig(…)`. Netty has to be in the class path.
 
         **Python, with kazoo**
 
-            KazooClient("\(servers)", use_ssl=True,
+            KazooClient("\(chrooted)", use_ssl=True,
                         ca="ca.pem", certfile="\(client).pem", keyfile="\(client).pem")
 
         **C**
 
-            zookeeper_init_ssl("\(servers)", "ca.pem,\(client).pem,\(client).pem", …)
+            zookeeper_init_ssl("\(chrooted)", "ca.pem,\(client).pem,\(client).pem", …)
 
         The library has to be built with OpenSSL, which Debian's is not. With its shell: `cli_mt -s ca.pem,\(client).pem,\(client).pem -h …`
 
@@ -62,19 +65,39 @@ struct ClientTexts {
 
         **Identity**
 
-        In access control lists the client is `x509:CN=\(client),O=\(ensemble)`. Nodes that it creates are open to every
-        client with a certificate, unless it creates them with `auth` (`CREATOR_ALL_ACL` in Java and kazoo).
-        \(ownership)
+        In access control lists the client is `x509:CN=\(client),O=\(ensemble)`. \(protection)
+        \(ownership)\(sessions)
         """
+    }
+
+    private var protection: String {
+        guard access.inherits(for: client) else {
+            return """
+                Nodes that it creates are open to every
+                client with a certificate, unless it creates them with `auth` (`CREATOR_ALL_ACL` in Java and kazoo).
+                """
+        }
+        let consequence =
+            subtree == nil
+            ? "Every client may read `/`, so give a new top-level node an ACL of its own."
+            : "Its nodes are therefore closed to other applications, unless it gives them another ACL."
+        return """
+            A node that it creates with the default ACL
+            gets its parent's ACL. \(consequence)
+            """
     }
 
     private var ownership: String {
         guard let subtree else { return "" }
         return """
 
-            It can create nodes only below `\(subtree)`. Append that to the servers as a chroot, and the program
-            needs no change: `\(servers)\(subtree)`.
+            It can create nodes only below `\(subtree)`, so the connect strings above have that node as their chroot. In a
+            client without chroots, such as Go's, begin each path with it instead.
 
             """
+    }
+
+    private var sessions: String {
+        access.protectsSessions ? "\nNo other client can resume or close its sessions.\n" : ""
     }
 }

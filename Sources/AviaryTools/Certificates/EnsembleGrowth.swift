@@ -1,5 +1,6 @@
 import AviaryCommandLine
 import AviaryConfiguration
+import AviaryCore
 import AviaryText
 import Zab
 
@@ -19,9 +20,7 @@ struct EnsembleGrowth {
     func add(servers hosts: String?, clients: [String]) throws -> InitReport {
         var report = InitReport(
             kind: .moreClients, ensemble: ensemble, connect: try ensemble.connectString())
-        report.isRootClosed = present.contains {
-            $0.settings["initialTree.closeRoot"]?.lowercased() == "true"
-        }
+        report.access = ClientAccess(of: present)
         if let hosts { try addServers(hosts, to: &report) }
         let known = ensemble.clients
         for client in clients.withoutRepetitions {
@@ -31,9 +30,15 @@ struct EnsembleGrowth {
             }
             var folder = NewFolder()
             try ensemble.addClient(
-                client, servers: report.connect, isRootClosed: report.isRootClosed, to: &folder)
+                client, servers: report.connect, access: report.access, to: &folder)
             try folder.write(to: "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: client))")
             report.clients.append(client)
+
+            if !report.access.inheritance.paths.isEmpty, !report.access.inherits(for: client) {
+                report.notes.append(
+                    "acl.inherit does not cover \(client), so its nodes would be open to every client; "
+                        + "first set acl.inherit=/ on all members, as tenants.md describes")
+            }
         }
         return report
     }

@@ -23,11 +23,11 @@ package struct InitCommand: AsyncParsableCommand {
               aviary init trial --port 12281
                   With ports that nothing else has: 12181 without TLS, 12281 with it, 12381 for the browser, \
             12888 and 13888.
-              aviary init orders --servers zk1.example,zk2.example,zk3.example --clients app,jobs --closed-root
+              aviary init orders --servers zk1.example,zk2.example,zk3.example --clients app,jobs
                   Three servers; certificates for two clients, and always one for admin, who may do \
             everything.
-              aviary init shared --servers zk1.example,zk2.example,zk3.example --clients app,jobs --isolated
-                  For applications that do not trust each other, and keep their default ACLs.
+              aviary init orders --servers zk1,zk2,zk3 --clients app --no-isolated --closed-root
+                  For an ensemble in which Apache's servers can be members.
               aviary init orders --servers zk1.example=10.0.0.5,zk2.example=10.0.0.6
                   With addresses for the certificates, where this machine cannot look them up.
               aviary init orders --servers zk1,zk2,zk3 --at /etc/aviary --data-dir /var/lib/aviary
@@ -39,9 +39,9 @@ package struct InitCommand: AsyncParsableCommand {
             without downtime.
 
             The directory's name is part of every identity, as in CN=app,O=orders. Certificates are \
-            valid for 825 days: see aviary certificates. With --closed-root each client owns the node with \
-            its name, such as /app, and only admin can create other top-level nodes. With --isolated, \
-            no other client can read or change the nodes below it, or take over its sessions.
+            valid for 825 days: see aviary certificates. Each client owns the node with its name, \
+            such as /app, and connects with that node as its chroot. No other client can read or change \
+            the nodes below it, or take over its sessions. Only admin can create other top-level nodes.
 
             Exit status: 0 it is done; 2 wrong usage, or something could not be written.
             """)
@@ -93,14 +93,15 @@ package struct InitCommand: AsyncParsableCommand {
             valueName: "port"))
     var metricsPort: Int?
 
-    @Flag(help: "Close the root, and give each client a subtree. Recommended.")
-    var closedRoot = false
-
     @Flag(
-        help:
-            "Like --closed-root, and protect each client's nodes and sessions from the others. Not for Apache's servers."
-    )
-    var isolated = false
+        inversion: .prefixedNo,
+        help: ArgumentHelp(
+            "Protect each client's nodes and sessions from the others, and enforce hard quotas. "
+                + "This is the default for a new directory. Apache's servers need --no-isolated."))
+    var isolated: Bool?
+
+    @Flag(help: "With --no-isolated, still close the root, and give each client a subtree.")
+    var closedRoot = false
 
     @Flag(help: "Do not ask the servers whether this copy of the directory is current.")
     var offline = false
@@ -116,6 +117,8 @@ package struct InitCommand: AsyncParsableCommand {
     private var clientNames: [String] {
         (clients ?? "").split(separator: ",").map { String($0).trimmed }
     }
+
+    private var isIsolated: Bool { isolated ?? true }
 
     func validate() throws {
         if let wrong = clientNames.first(where: { !SecuredEnsemble.isName($0) }) {
@@ -156,7 +159,7 @@ package struct InitCommand: AsyncParsableCommand {
         let options = [
             ("--data-dir", dataDir != nil), ("--log-dir", logDir != nil),
             ("--metrics-port", metricsPort != nil), ("--closed-root", closedRoot),
-            ("--isolated", isolated),
+            ("--isolated", isolated == true), ("--no-isolated", isolated == false),
         ]
         return options.filter(\.1).map(\.0)
     }
@@ -182,7 +185,7 @@ package struct InitCommand: AsyncParsableCommand {
             kind: .new, ensemble: ensemble, connect: names.servers.connectString)
         report.servers = names.servers
         report.layout = ServerLayout(at: at, dataDirectory: dataDir, logDirectory: logDir)
-        report.isRootClosed = closedRoot || isolated
+        report.access = isIsolated ? .isolated : ClientAccess(isRootClosed: closedRoot)
         report.notes = names.notes
         try report.layout.checkIsShared(by: names.servers)
         if report.layout.place == ServerLayout.packagePlace && dataDir == nil {
@@ -201,10 +204,10 @@ package struct InitCommand: AsyncParsableCommand {
             let texts = ServerTexts(
                 server: server, all: names.servers, ensemble: ensemble.name,
                 superDigest: password.digest, layout: report.layout,
-                subtrees: report.isRootClosed ? subtrees : nil, isIsolated: isolated,
+                subtrees: report.access.isRootClosed ? subtrees : nil, isIsolated: isIsolated,
                 metricsPort: metricsPort)
             folder.add("\(server.folder)/zoo.cfg", texts.configuration)
-            if isolated {
+            if isIsolated {
                 folder.add(
                     "\(server.folder)/\(ServerTexts.secretFile)", secret + "\n", isSecret: true)
             }
@@ -226,7 +229,7 @@ package struct InitCommand: AsyncParsableCommand {
         report.clients = ([SecuredEnsemble.administrator] + clientNames).withoutRepetitions
         for client in report.clients {
             try ensemble.addClient(
-                client, servers: report.connect, isRootClosed: report.isRootClosed, to: &folder,
+                client, servers: report.connect, access: report.access, to: &folder,
                 under: SecuredEnsemble.folder(ofClient: client) + "/")
         }
         try ensemble.addAuthorities(to: &folder)

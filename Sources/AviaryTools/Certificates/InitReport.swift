@@ -23,7 +23,7 @@ struct InitReport {
     var servers: [SecuredServer] = []
     var clients: [String] = []
     var layout = ServerLayout(at: nil)
-    var isRootClosed = false
+    var access = ClientAccess()
     var notes: [String] = []
     /// Lines that the existing members need before a server can join.
     var missingSettings: [String] = []
@@ -50,7 +50,8 @@ struct InitReport {
             writer.add("name", client)
             writer.add("identity", identity(of: client))
             writer.add("folder", folder(of: client))
-            if let path = subtree(of: client) { writer.add("subtree", path) }
+            writer.add("connect", connect + (access.subtree(of: client) ?? ""))
+            if let path = access.subtree(of: client) { writer.add("subtree", path) }
             writer.endObject()
         }
         writer.endArray()
@@ -60,10 +61,6 @@ struct InitReport {
     }
 
     private func identity(of client: String) -> String { "x509:\(ensemble.subject(of: client))" }
-
-    private func subtree(of client: String) -> String? {
-        isRootClosed ? SecuredEnsemble.subtree(of: client) : nil
-    }
 
     private func folder(of client: String) -> String {
         "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: client))"
@@ -83,7 +80,7 @@ struct InitReport {
         if kind == .new || kind == .existing { return }
         printClients(output)
         let grants = clients.compactMap { client in
-            subtree(of: client).map { ($0, identity(of: client)) }
+            access.subtree(of: client).map { ($0, identity(of: client)) }
         }
         if !grants.isEmpty { output.line(output.bold("Give each its subtree")) }
         for (path, owner) in grants {
@@ -189,10 +186,13 @@ struct InitReport {
         let width = clients.map(\.count).max() ?? 0
         for client in clients {
             let space = client.padding(to: width)
-            let owned = subtree(of: client).map { "; owns \($0)" } ?? ""
+            let owned = access.subtree(of: client).map { "; owns \($0)" } ?? ""
             let role = client == SecuredEnsemble.administrator ? "; may do everything" : owned
             output.line(
                 "  \(Words.forShell(folder(of: client)))\(space)  \(identity(of: client))\(role)")
+            if let chroot = access.subtree(of: client) {
+                output.line("    connect string: \(connect)\(chroot)")
+            }
         }
         output.line("  The README.md in each folder has the lines for Java, Python, C and Go.")
     }

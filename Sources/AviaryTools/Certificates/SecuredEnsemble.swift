@@ -68,7 +68,7 @@ struct SecuredEnsemble {
 
     func subject(of client: String) -> String { "CN=\(client),O=\(name)" }
 
-    /// The top-level node that a client owns with `--closed-root`; nil for the administrator, who
+    /// The top-level node that a client owns below a closed root; nil for the administrator, who
     /// needs none, and for the reserved name `zookeeper`.
     static func subtree(of client: String) -> String? {
         [administrator, "zookeeper"].contains(client) ? nil : "/\(client)"
@@ -105,12 +105,10 @@ struct SecuredEnsemble {
 
     /// - Parameter prefix: the location in the folder, with a slash at the end.
     func addClient(
-        _ client: String, servers: String, isRootClosed: Bool, to folder: inout NewFolder,
+        _ client: String, servers: String, access: ClientAccess, to folder: inout NewFolder,
         under prefix: String = ""
     ) throws {
-        let texts = ClientTexts(
-            client: client, ensemble: name, servers: servers,
-            subtree: isRootClosed ? Self.subtree(of: client) : nil)
+        let texts = ClientTexts(client: client, ensemble: name, servers: servers, access: access)
         let certificate = try self[.clients].issuer.issue(
             CertificateRequest(client, roles: [.client]))
         folder.add("\(prefix)\(client).pem", certificate, isSecret: true)

@@ -6,8 +6,8 @@ struct ServerTexts {
     /// The superuser's name and the hash of the password.
     let superDigest: String
     let layout: ServerLayout
-    /// The applications' nodes with their owners, as in `/app:CN=app,O=orders`; nil without
-    /// `--closed-root`.
+    /// The applications' nodes with their owners, as in `/app:CN=app,O=orders`; nil if the root
+    /// stays open.
     let subtrees: [String]?
     let isIsolated: Bool
     /// The metrics port for a remote Prometheus. It applies to the first server on each machine;
@@ -125,6 +125,9 @@ struct ServerTexts {
             acl.inherit=/
             sessionSecret.file=\(place)\(Self.secretFile)
             sessionSecret.step=require
+
+            # A write beyond a hard quota fails, so that one application cannot fill the tree for the others.
+            enforceQuota=true
 
             """
     }

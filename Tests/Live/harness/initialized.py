@@ -18,7 +18,7 @@ class InitCase(ToolCase):
 
     def init(self, *words, name='orders'):
         """Makes an ensemble on free ports, and returns its directory."""
-        self.ends(0, 'init', name, '--closed-root', *words)
+        self.ends(0, 'init', name, *words)
         folder = self.folder / name
         ports = {}
         for file in [*folder.rglob('zoo.cfg'), *folder.rglob('servers.txt')]:

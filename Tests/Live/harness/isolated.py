@@ -1,4 +1,4 @@
-"""A base class for tests on loopback servers from `aviary init --isolated`."""
+"""A base class for tests on loopback servers from `aviary init`."""
 
 import pathlib
 import random
@@ -12,6 +12,7 @@ from harness.tools import ToolCase
 
 APPLICATIONS = ("app", "jobs")
 MAXIMUM_SERVERS = 4
+ONLY_A_CLOSED_ROOT = ("--no-isolated", "--closed-root")
 # From `--port` to a server's plaintext, TLS, admin, quorum and election port.
 PORT_DISTANCES = (-100, 0, 100, 607, 1607)
 # Raw clients do not ping, so they ask for the default `maxSessionTimeout`.
@@ -102,8 +103,8 @@ class IsolatedCase(ToolCase):
                   "--port", free_base_port(), *options)
         return [self.orders / host for host in hosts]
 
-    def start(self, *settings, count=3, option="--isolated"):
-        for folder in self.init(option, count=count):
+    def start(self, *settings, count=3, options=()):
+        for folder in self.init(*options, count=count):
             with open(folder / "zoo.cfg", "a", encoding="utf-8") as file:
                 file.writelines(f"{line}\n" for line in (*SETTINGS, *settings))
             self.member(folder)

@@ -12,8 +12,10 @@ import harness
 from harness import rawclient
 from harness.deployment import RECONFIG, DeploymentCase, wait
 
-# The test's clients use the plaintext port, and the test chooses the members and how they found an ensemble.
-OVERRIDDEN = re.compile(r"#|server\.|dataDir|tickTime|\w+Limit|clientPort|enforce\.|4lw\.|admin\.server|foundWithAll")
+# The test's clients use the plaintext port, and the test chooses the members and how they found an ensemble. Members
+# may be Apache's, so the keys that isolate applications are left out too.
+OVERRIDDEN = re.compile(r"#|server\.|dataDir|tickTime|\w+Limit|clientPort|enforce|4lw\.|admin\.server|foundWithAll"
+                        r"|initialTree\.|acl\.|sessionSecret\.")
 # `initLimit`, and with it the default `foundingWait`, is 1.5 s.
 SETTINGS = ("tickTime=500", "initLimit=3", "syncLimit=20", "skipACL=yes", "admin.enableServer=true",
             "admin.serverAddress=0.0.0.0")

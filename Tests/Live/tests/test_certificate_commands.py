@@ -24,7 +24,7 @@ class DirectoryCase(InitCase):
 
     def setUp(self):
         super().setUp()
-        self.ends(0, 'init', 'orders', '--servers', THREE, '--clients', 'app,jobs', '--closed-root')
+        self.ends(0, 'init', 'orders', '--servers', THREE, '--clients', 'app,jobs')
         self.orders = self.folder / 'orders'
 
     def run_tool(self, *words):

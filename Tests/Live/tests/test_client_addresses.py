@@ -17,7 +17,7 @@ from harness.secured import DEFAULT_TIMEOUTS, SecuredCase, reconfigure
 @needs_curator
 class FromInit(IsolatedCase):
     def test_curator_keeps_its_session_through_two_rolling_restarts(self):
-        self.start(option="--closed-root")
+        self.start()
         curator = applications.Curator(self, "app", self.members)
         session = curator.state().session_id
         for member in self.members * 2:

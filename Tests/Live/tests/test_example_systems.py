@@ -175,8 +175,9 @@ class Secured(unittest.TestCase):
         self.addCleanup(stack.close)
         stack.enter_context(private_network())
         self.folder = stack.enter_context(tempfile.TemporaryDirectory()) + "/trial"
+        # Without isolation, only the programs' own ACLs keep the other client out.
         subprocess.run(
-            [harness.BIN / "aviary", "init", self.folder, "--clients", "app,other"],
+            [harness.BIN / "aviary", "init", self.folder, "--clients", "app,other", "--no-isolated"],
             check=True, capture_output=True)
         server = self.start_server()
         self.assertEqual(0, shell(*self.options("app"), "create", "/restarts").returncode)

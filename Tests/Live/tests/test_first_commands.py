@@ -21,7 +21,7 @@ class FirstCommands(unittest.TestCase):
     def test_help_wraps_prose_but_not_examples(self):
         for words in ((), ("--help",), ("init", "-h"), ("help", "init")):
             overview = aviary(*words).stdout.partition("USAGE:")[0]
-            self.assertRegex(overview, r"\n  aviary init orders --servers zk1.example.* --closed-root\n")
+            self.assertRegex(overview, r"\n  aviary init orders --servers zk1.example.* --clients app(,jobs)?\n")
             self.assertNotRegex(overview, r"(?m)^(?!  aviary ).{81}")
 
     def test_ensemble_status_takes_a_server_as_status_does(self):

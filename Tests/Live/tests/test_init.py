@@ -30,7 +30,7 @@ class Files(InitCase):
         for host in THREE:
             expected |= {f'{host}/{name}' for name in (
                 'zoo.cfg', 'data/myid', 'server.pem', 'member.pem', 'clients-ca.pem', 'members-ca.pem',
-                'clients-crl.pem', 'members-crl.pem')}
+                'clients-crl.pem', 'members-crl.pem', 'session-secret')}
         for client in ('admin', 'app', 'jobs'):
             expected |= {f'clients/{client}/{name}' for name in (
                 f'{client}.pem', 'ca.pem', 'client.properties', 'README.md')}
@@ -97,6 +97,7 @@ class Existing(InitCase):
         before = existing.read_text()
         self.ends(0, 'init', 'orders', '--for', 'zoo.cfg', '--clients', 'app')
         self.assertEqual(before, existing.read_text())
+        self.assertEqual([], list(self.folder.rglob('session-secret')))
         steps = (self.folder / 'orders' / 'RESTARTS.md').read_text()
         place = f'{os.path.realpath(self.folder)}/member.pem'
         order = ['portUnification=true', f'ssl.quorum.keyStore.location={place}', 'sslQuorum=true',
@@ -227,7 +228,7 @@ class Serving(InitCase):
         state = self.value('ensemble', 'status', '--server', (folder / 'clients' / 'servers.txt').read_text().strip(),
                            '--ca', own / 'ca.pem', '--cert', own / 'admin.pem')
         self.assertEqual(1, state['mayFail'], state)
-        for word in ('conf', 'cons', 'dirs', 'hash'):
+        for word in ('conf', 'cons', 'dirs'):
             self.assertNotIn('whitelist', self.says(configurations[0], word))
         self.assertIn('whitelist', self.says(configurations[0], 'dump'), 'it shows protected paths')
         # Apache's servers make no subtree.
@@ -243,11 +244,12 @@ class Serving(InitCase):
     @needs_kazoo
     @unittest.skipUnless(harness.has_other_jars(), 'ZOOKEEPER_JARS names no release 3.9')
     def test_apache_serves_from_the_same_folders(self):
-        folder = self.init('--servers', ','.join(THREE), '--clients', 'app')
+        folder = self.init('--servers', ','.join(THREE), '--clients', 'app', '--no-isolated', '--closed-root')
         configurations = [folder / host / 'zoo.cfg' for host in THREE]
         for configuration in configurations:
             self.serve(configuration, APACHE, configuration.parent)
         self.serves_at_each(folder, configurations)
+        self.assertNotIn('whitelist', self.says(configurations[0], 'hash'))
 
 
 class Mistakes(InitCase):

@@ -1,4 +1,4 @@
-"""Applications share an ensemble from `aviary init --isolated` without trusting each other, or changing their code."""
+"""Applications share an ensemble from `aviary init` without trusting each other, or changing their code."""
 
 import contextlib
 import unittest
@@ -82,7 +82,7 @@ class OneServer(SharingCase):
 
 
 class Control(SharingCase):
-    """With only `--closed-root`, the same attempts succeed."""
+    """With `--no-isolated`, the same attempts succeed, although the root is closed."""
 
     def assert_breached(self, owner, name, routes):
         found = self.breaches(owner, name, self.members[0])
@@ -93,14 +93,14 @@ class Control(SharingCase):
             self.assertIn(Breach(way, f"/zookeeper/quota{owner.root}/zookeeper_limits"), found)
 
     def test_one_server_also_shows_and_changes_nodes_on_its_admin_port(self):
-        self.start(count=1, option="--closed-root")
+        self.start(count=1, options=isolated.ONLY_A_CLOSED_ROOT)
         routes = ("GET /api/node", "GET /api/export", "POST /api/set")
         self.assert_breached(self.launch(applications.Kazoo, "app"), "jobs", routes)
 
     @needs_curator
     def test_an_ensemble_protects_neither_curator_nor_kazoo(self):
         """Its admin ports take only the certificates of members and administrators."""
-        self.start(option="--closed-root")
+        self.start(options=isolated.ONLY_A_CLOSED_ROOT)
         self.assert_breached(self.launch(applications.Curator, "app"), "jobs", ())
         self.assert_breached(self.launch(applications.Kazoo, "jobs"), "app", ())
 

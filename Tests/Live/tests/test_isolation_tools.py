@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import json
 import re
+import shlex
 import stat
 import threading
 
@@ -41,7 +42,7 @@ class Init(IsolatedCase):
         self.assertEqual((original.read_text(), 0o600), (copy.read_text(), stat.S_IMODE(copy.stat().st_mode)))
 
     def test_every_server_gets_the_keys_and_the_same_secret_and_no_client_does(self):
-        folders = self.init("--isolated")
+        folders = self.init()
         secret = folders[0] / "session-secret"
         self.assertGreaterEqual(len(secret.read_text().strip()), 32)
         for folder in folders:
@@ -57,31 +58,79 @@ class Init(IsolatedCase):
     def test_each_ensemble_has_a_secret_of_its_own_which_is_not_printed(self):
         secrets = set()
         for name in ("first", "second"):
-            printed = self.ends(0, "init", name, "--isolated")
+            printed = self.ends(0, "init", name)
             secret = (self.folder / name / "localhost/session-secret").read_text().strip()
             self.assertNotIn(secret, printed)
             secrets.add(secret)
         self.assertEqual(2, len(secrets))
 
     def test_the_path_is_absolute_where_the_place_is_known(self):
-        (folder,) = self.init("--isolated", "--at", "/etc/aviary", count=1)
+        (folder,) = self.init("--at", "/etc/aviary", count=1)
         self.assertIn("sessionSecret.file=/etc/aviary/session-secret", keys_in(folder))
 
-    def test_without_the_option_no_server_gets_a_key_or_a_secret(self):
-        self.init("--closed-root")
+    def test_with_no_isolated_no_server_gets_a_key_or_a_secret(self):
+        self.init(*isolated.ONLY_A_CLOSED_ROOT)
         self.ends(0, "init", "orders", "--servers", "127.0.0.4", "--offline")
-        self.ends(0, "init", "plain")
+        self.ends(0, "init", "plain", "--no-isolated")
         self.assertEqual([set()] * 5, [keys_in(file.parent) for file in self.folder.rglob("zoo.cfg")])
         self.assertEqual([], list(self.folder.rglob("session-secret*")))
+        self.assertNotRegex((self.folder / "plain/localhost/zoo.cfg").read_text(), "closeRoot|enforceQuota")
 
-    def test_an_existing_directory_is_not_isolated_afterwards(self):
-        self.init("--closed-root")
-        self.ends(2, "init", "orders", "--clients", "reports", "--isolated", "--offline")
+    def test_isolated_and_closed_root_add_nothing_to_the_default(self):
+        for option in ("--isolated", "--closed-root"):
+            self.ends(0, "init", option.strip("-"), option)
+            self.assertEqual(self.KEYS, keys_in(self.folder / option.strip("-") / "localhost"))
+
+    def test_no_option_changes_the_isolation_of_an_existing_directory(self):
+        self.init(*isolated.ONLY_A_CLOSED_ROOT)
+        for option in ("--isolated", "--no-isolated"):
+            self.ends(2, "init", "orders", "--clients", "reports", option, "--offline")
         self.assertFalse((self.orders / "clients/reports").exists())
+
+    def test_each_client_is_given_its_chroot_and_told_what_protects_it(self):
+        for name, options, is_isolated in (("new", (), True), ("old", isolated.ONLY_A_CLOSED_ROOT, False)):
+            self.assertIn("connect string: localhost:2281/app\n", self.ends(0, "init", name, "--clients", "app", *options))
+            (later,) = self.value("init", name, "--clients", "jobs", "--offline")["clients"]
+            self.assertEqual("localhost:2281/jobs", later["connect"])
+
+            for client in isolated.APPLICATIONS:
+                manual = (self.folder / name / "clients" / client / "README.md").read_text()
+                self.assertIn(f'KazooClient("localhost:2281/{client}"', manual)
+                claims = [phrase in manual for phrase in ("are open to every", "closed to other", "its sessions")]
+                self.assertEqual([not is_isolated, is_isolated, is_isolated], claims)
+
+    def test_a_later_client_outside_the_inheriting_paths_is_said_to_be_open(self):
+        (folder,) = self.init(*isolated.ONLY_A_CLOSED_ROOT, count=1)
+        with open(folder / "zoo.cfg", "a", encoding="utf-8") as file:
+            print("acl.inherit=/app, /reports", file=file)
+
+        (note,) = self.value("init", "orders", "--clients", "billing,reports", "--offline")["notes"]
+        self.assertRegex(note, "does not cover billing.*acl.inherit=/ ")
+        self.assertIn("are open to every", (self.orders / "clients/billing/README.md").read_text())
+
+    def test_a_hard_quota_is_enforced(self):
+        self.start(count=1)
+        self.shell("setquota", "-N", "2", "/app")
+        app = self.connect("app")
+        errors = [app.create(path).error for path in ("/app/a", "/app/b")]
+        self.assertEqual([rawclient.OK, operations.QUOTA_EXCEEDED], errors)
+
+    def test_the_log_has_the_command_that_gives_a_refused_top_level_node_to_its_client(self):
+        self.start(count=1)
+        app, log = self.connect("app"), self.members[0].log_text
+        # Only the last of these has a command: the others exist, cannot be created for a client, or are unsafe to paste.
+        for path, flags in (("/jobs", 0), ("/lock-", rawclient.SEQUENCE), ("/it's", 0), ("/jobs/below", 0), ("/solr", 0)):
+            self.assertEqual(rawclient.NO_AUTH, app.create(path, flags=flags).error)
+
+        (command,) = harness.wait_until(lambda: re.findall(r"aviary shell (create .*cdrwa')", log()), 30, "the command")
+        self.assertEqual(4, log().count("may not create a top-level node"))
+        self.shell(*shlex.split(command))
+        self.assertEqual(rawclient.OK, app.create("/solr/live").error)
+        self.assertEqual(rawclient.NO_AUTH, self.connect("jobs").call(*operations.get("/solr/live")).error)
 
     def test_an_added_server_gets_both_secrets_during_a_replacement(self):
         other = "sessionSecret.otherFile=next-secret"
-        folders = self.init("--isolated")
+        folders = self.init()
         for folder in folders:
             (folder / "next-secret").write_text(SECRETS["b"])
             with open(folder / "zoo.cfg", "a", encoding="utf-8") as file:
@@ -120,7 +169,7 @@ class Init(IsolatedCase):
                     return error
             return None
 
-        members = [self.member(folder) for folder in self.init("--isolated")]
+        members = [self.member(folder) for folder in self.init()]
         is_over = threading.Event()
         with concurrent.futures.ThreadPoolExecutor() as pool:
             try:
@@ -299,7 +348,8 @@ class Doctor(ToolCase):
         (line,) = map(json.loads, self.examine(0, "open-nodes", "--json").splitlines())
         self.assertEqual(("open-nodes", "info"), (line["check"], line["severity"]))
         named = re.findall(r"/(?:app/|out)[\w/]+", line["problem"])
-        self.assertCountEqual(["/app/closed/readable", "/app/news"], named)
+        self.assertCountEqual(["/app/closed/readable", "/app/news", "/outside"], named)
+        self.assertIn("acl.inherit=/ ", json.dumps(line))
         self.assertIn("/app/news", self.examine(0, "open-nodes"))
 
         for login in ((), ("--auth", "digest:owner:pw")):

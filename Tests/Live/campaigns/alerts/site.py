@@ -31,7 +31,7 @@ class Site(DeploymentCase):
     def build(self, settings):
         os.chdir(self.folder)
         self.tool("init", "orders", "--servers", ",".join(host.ip for host in self.hosts), "--clients", "app",
-                  "--metrics-port", "7000", "--closed-root")
+                  "--metrics-port", "7000")
         for host in self.hosts:
             for disk in (host.data, host.logs):
                 self.mount(disk, 400)

@@ -95,7 +95,10 @@ class Site(unittest.TestCase):
         self.configure(host, "clientPort=2181", *TICKS, *lines, *settings)
 
     def init(self, count: int = 3, option: str = "--closed-root") -> None:
-        """Servers from `aviary init`, whose administrator then runs the tools."""
+        """Servers from `aviary init`, whose administrator then runs the tools.
+
+        Releases before 2.0 need the option to close the root.
+        """
         self.start(*self.init_machines(count, option))
         releases.wait_for_closed_root(self.folder / "orders")
 
