@@ -37,9 +37,19 @@ extension AccessRefusal {
         let own = caller.logins.last?.redactedSetting ?? "IDENTITY"
         var text =
             "\(row.title) needs an administrator\(row.callers == .grantees ? " or a grant" : ""), and the server \(seen). "
-        text +=
-            "Check the login, use that of superDigest or superUser, or set administrators=\(own) in zoo.cfg and send SIGHUP. "
-            + "If that key is set already, append the identity after a semicolon."
+
+        // A grant gives the least access, so it comes first.
+        if row.callers == .grantees {
+            text += "A grant is feed.NAME.identity=\(own) with feed.NAME.path, in zoo.cfg. "
+            if !missing.isEmpty { text += "One to ip or world also needs a login by \(schemes). " }
+            text += "Only for access to everything, set administrators=\(own) instead."
+            if let distrust = caller.distrust { text += " \(distrust)" }
+        } else {
+            text +=
+                "Check the login, use that of superDigest or superUser, or set administrators=\(own) in zoo.cfg and send SIGHUP. "
+                + "If that key is set already, append the identity after a semicolon."
+        }
+
         if caller.logins.last?.scheme == "digest" {
             text += " HASH stands for the hash that this user has in ACLs."
         }
@@ -48,11 +58,6 @@ extension AccessRefusal {
                 where: FourLetterWordWhitelist.known.contains)
         {
             text += " To let anyone ask this server, add \(word) to its 4lw.commands.whitelist."
-        }
-        if row.callers == .grantees {
-            text += " A grant is feed.NAME.identity=\(own) with feed.NAME.path."
-            if !missing.isEmpty { text += " One to ip or world also needs a login by \(schemes)." }
-            if let distrust = caller.distrust { text += " \(distrust)" }
         }
         if logins.isEmpty, let advice = caller.loginAdvice { text += " \(advice)" }
         self.init(kind: .unauthorized, message: text)

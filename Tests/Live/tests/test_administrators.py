@@ -452,7 +452,8 @@ class Rules(SiteCase):
         status, _, text = self.http.ask("/commands/snapshot", headers={"Authorization": owner.header})
         self.assertEqual(403, status)
         self.assertIn("administrators=digest:owner:HASH", text)
-        self.assertIn("administrators=digest:owner:HASH", self.refusal("changes", "/", *owner.options))
+        self.assertRegex(self.refusal("changes", "/", *owner.options),
+                         "feed.NAME.identity=digest:owner:HASH.*administrators=digest:owner:HASH")
         self.assertIn("administrators=digest:owner:HASH", server.log_text())
 
         self.append("administrators=digest:ops:hunter2")
