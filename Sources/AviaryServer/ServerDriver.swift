@@ -416,13 +416,7 @@ final class ServerDriver: Sendable {
             logger.error(
                 "digest mismatch: the tree differs from the leader's at this zxid; compare it with the other servers",
                 metadata: ["zxid": "\(zxid)"])
-        case .quotaExceeded(let excess):
-            logger.warning(
-                "quota exceeded",
-                metadata: [
-                    "path": "\(excess.root)", "limit": "\(excess.limit.rawValue)",
-                    "allowed": "\(excess.allowed)", "wanted": "\(excess.wanted)",
-                ])
+        case .quotaExceeded(let excess): logger.log(excess)
         case .treeFull(let bytes, let wanted, let limit):
             logFullTree(bytes: bytes, wanted: wanted, limit)
         case .topLevelNodeRefused(let refused): logger.log(refused)

@@ -3,6 +3,15 @@ import AviaryWire
 import Logging
 
 extension Logger {
+    func log(_ excess: QuotaExcess) {
+        warning(
+            "quota exceeded",
+            metadata: [
+                "path": "\(excess.root)", "limit": "\(excess.limit.rawValue)",
+                "allowed": "\(excess.allowed)", "wanted": "\(excess.wanted)",
+            ])
+    }
+
     func log(_ refused: RefusedTopLevelNode) {
         var metadata: Metadata = ["path": "\(refused.path)"]
         metadata["client"] = refused.client.map { "\($0.scheme):\($0.id)" }
