@@ -13,50 +13,41 @@ extension DoctorCheck {
         let members = facts.members.compactMap(MemberPasswords.init)
         if members.isEmpty { return .lacking("conf") }
 
-        if let problem = refusal(among: members) ?? difference(among: members) {
-            return .all([problem])
-        }
+        let (majority, minority) = members.separatingMinority()
+        if !minority.isEmpty { return .all(minority.compactMap { misfit($0, among: majority) }) }
         return .all(
             [unfinishedStep(of: members) ?? finishedStep(of: members)].compactMap(\.self))
     }
 
-    /// A session that moves from one member to the other expires. So the advice makes the refusing
-    /// members accept more: restarting the issuer first would move its sessions to them.
-    private static func refusal(among members: [MemberPasswords]) -> Found? {
-        for issuer in members {
-            let refusing = members.filter { !$0.accepts(passwordsOf: issuer) }
-            guard let first = refusing.first else { continue }
-
-            let remedy =
-                if first.step == nil {
-                    "Aviary 1.1 or later, the secret and sessionSecret.step=accept; Apache and earlier releases can run only beside that step"
-                } else if issuer.issuedSecret == nil {
-                    "sessionSecret.step=issue"
-                } else {
-                    "the secret of \(issuer.name) as sessionSecret.otherFile"
-                }
+    private static func misfit(_ odd: MemberPasswords, among majority: [MemberPasswords]) -> Found?
+    {
+        if let other = majority.first(where: { !odd.exchangesSessions(with: $0) }) {
             return (
                 .serious,
-                "\(names(of: refusing)) would refuse the session passwords of \(issuer.name), so sessions that move expire.",
-                "First restart those that refuse, with \(remedy). Then bring all members to the same keys, one step at a time; see tenants.md."
+                "\(odd.name) has other session keys than the rest: \(odd.keys), while \(other.name) has \(other.keys). Sessions cannot move between them, and may expire.",
+                "Restart only \(odd.name), with \(bridge(from: odd, to: other)). Wait for maxSessionTimeout, and then give it the others' keys; see tenants.md."
             )
         }
-        return nil
+
+        // Nothing is refused yet, but the next step would bring it about.
+        guard let other = majority.first(where: { !odd.fits($0) }) else { return nil }
+        return (
+            .soon,
+            "The session secrets of \(odd.name) differ from those of the rest, so after the next step sessions could not move.",
+            "Give it the files of \(other.name), and restart it. conf shows a fingerprint of each."
+        )
     }
 
-    /// Nothing is refused yet, but the next step would bring it about.
-    private static func difference(among members: [MemberPasswords]) -> Found? {
-        let keyed = members.filter { $0.step != nil }
-        for one in keyed {
-            let others = keyed.filter { !$0.sharesSecrets(with: one) }
-            if others.isEmpty { continue }
-            return (
-                .soon,
-                "The session secrets of \(one.name) differ from those of \(names(of: others)), so the next step would expire sessions.",
-                "Give all members the same files, and restart those whose files change. conf shows a fingerprint of each."
-            )
+    /// The keys with which a member still accepts its own clients' passwords, and issues those of the rest.
+    private static func bridge(from odd: MemberPasswords, to other: MemberPasswords) -> String {
+        if other.issuedSecret == nil { return "its own secret and sessionSecret.step=accept" }
+
+        let secret = "the sessionSecret.file of \(other.name)"
+        if odd.issuedSecret != nil {
+            return "\(secret), and its own present secret as sessionSecret.otherFile"
         }
-        return nil
+        let release = odd.step == nil ? ", on Aviary 1.1 or later" : ""
+        return "\(secret) and sessionSecret.step=issue\(release)"
     }
 
     /// Healthy by itself, but the operator must not take the next step yet.
@@ -78,12 +69,8 @@ extension DoctorCheck {
             .remark, "All members have sessionSecret.step=\(member.keys).",
             step == .require
                 ? "They accept the passwords of both secrets. Finish the replacement; see tenants.md."
-                : "Until require, they accept passwords that any client can compute; see tenants.md."
+                : "Until require, they accept passwords that follow from a session's id; see tenants.md."
         )
-    }
-
-    private static func names(of members: [MemberPasswords]) -> String {
-        members.map(\.name).joined(separator: ", ")
     }
 
     /// Only the leader's key has an effect, but any member may come to lead.
@@ -150,44 +137,5 @@ extension MemberSample {
     /// The paths of `acl.inherit`.
     package var inheritedPaths: [Path] {
         (settings?["acl.inherit"] ?? "").split(separator: ",").map { Path($0) }
-    }
-}
-
-/// The session passwords that a member issues and accepts, as its `conf` shows them.
-private struct MemberPasswords {
-    let name: String
-    /// Nil without a secret, as for Apache's servers.
-    let step: SessionPasswords.Step?
-    /// The fingerprints of its secrets, the main one first.
-    private let secrets: [String]
-
-    init?(_ member: MemberFacts) {
-        guard let settings = member.now.settings else { return nil }
-        name = member.name
-        step = settings["sessionSecret.step"].flatMap(SessionPasswords.Step.init)
-        secrets = ["fingerprint", "otherFingerprint"].compactMap { settings["sessionSecret.\($0)"] }
-    }
-
-    /// As in `require with 1a2b and 3c4d`.
-    var keys: String {
-        guard let step else { return "no secret" }
-        return "\(step.rawValue) with \(Path.shown(Array(secrets.joined(separator: " and ").utf8)))"
-    }
-
-    var hasOtherSecret: Bool { secrets.count > 1 }
-
-    /// Nil if it issues Apache's passwords.
-    var issuedSecret: String? { step == .accept ? nil : secrets.first }
-
-    func accepts(passwordsOf other: MemberPasswords) -> Bool {
-        other.issuedSecret.map { secrets.contains($0) } ?? (step != .require)
-    }
-
-    /// During a replacement, one member may have a second secret that the other lacks. But each has
-    /// the other's main secret, and there are never three.
-    func sharesSecrets(with other: MemberPasswords) -> Bool {
-        secrets.prefix(1).allSatisfy(other.secrets.contains)
-            && other.secrets.prefix(1).allSatisfy(secrets.contains)
-            && Set(secrets + other.secrets).count <= 2
     }
 }

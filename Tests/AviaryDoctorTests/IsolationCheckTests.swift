@@ -5,23 +5,35 @@ import Testing
 
 @Suite(.unit)
 struct IsolationCheckTests {
-    private static func findings(_ check: String, _ settings: [[String: String]]) -> [Finding] {
+    private static func facts(_ settings: [[String: String]]) -> EnsembleFacts {
         var facts = DoctorTests.healthy
         for (index, own) in settings.enumerated() {
             facts.members[index].now.settings?.merge(own) { $1 }
         }
-        let diagnosis = Diagnosis(facts, DoctorCheck.all.filter { $0.isNamed(check) })
+        return facts
+    }
+
+    private static func findings(_ check: String, _ settings: [[String: String]]) -> [Finding] {
+        let diagnosis = Diagnosis(facts(settings), DoctorCheck.all.filter { $0.isNamed(check) })
         #expect(diagnosis.skipped.isEmpty)
         return diagnosis.findings
     }
 
-    /// - Parameter members: each has its step and the fingerprints of its secrets; empty without keys.
-    private static func urgencies(_ members: String...) -> [Finding.Urgency] {
+    /// - Parameter member: its step and the fingerprints of its secrets; empty without keys.
+    private static func secrets(_ member: String) -> [String: String] {
         let keys = ["step", "fingerprint", "otherFingerprint"].map { "sessionSecret.\($0)" }
-        let settings = members.map {
-            Dictionary(uniqueKeysWithValues: zip(keys, $0.split(separator: " ").map(String.init)))
-        }
-        return findings("session-secrets", settings).map(\.urgency)
+        return Dictionary(
+            uniqueKeysWithValues: zip(keys, member.split(separator: " ").map(String.init)))
+    }
+
+    private static func urgencies(_ members: String...) -> [Finding.Urgency] {
+        findings("session-secrets", members.map(secrets)).map(\.urgency)
+    }
+
+    private static func admits(_ newcomer: [String: String], to members: [[String: String]]) -> Bool
+    {
+        let known = Array(facts(members).members.prefix(members.count))
+        return facts([newcomer]).members[0].isolationDifference(from: known) == nil
     }
 
     @Test func `each moment of the steps, of a replacement and of the way back is healthy`() {
@@ -56,6 +68,67 @@ struct IsolationCheckTests {
     {
         #expect(Self.urgencies(one, other, other) == [.serious])
         #expect(Self.urgencies(other, one, one) == [.serious])
+    }
+
+    /// `bridge` has the keys that the advice describes.
+    @Test(arguments: [
+        ("require B", "require A", "otherFile", "require A B"),
+        ("", "require A", "step=issue", "issue A"),
+        ("accept A", "require A", "step=issue", "issue A"),
+        ("accept B", "issue A", "step=issue", "issue A"),
+        ("require A", "accept A", "step=accept", "accept A"),
+        ("issue A", "", "step=accept", "accept A"),
+    ])
+    func `the minority is blamed wherever it is listed, and advised to take keys that fit`(
+        odd: String, rest: String, advice: String, bridge: String
+    ) throws {
+        for place in 0..<3 {
+            let members = (0..<3).map { Self.secrets($0 == place ? odd : rest) }
+            let finding = try #require(Self.findings("session-secrets", members).first)
+            #expect(finding.problem.hasPrefix("zk\(place + 1):2181 "))
+            #expect(finding.advice.hasPrefix("Restart only zk\(place + 1):2181,"))
+            #expect(finding.advice.contains(advice))
+        }
+        #expect(Self.urgencies(bridge, rest, rest) == [.remark])
+    }
+
+    @Test func `members two steps apart are serious although a third fits both`() {
+        #expect(Self.urgencies("issue A", "accept A", "require A") == [.serious])
+    }
+
+    @Test func `a newcomer may be one step from the members, and no more`() {
+        let steps = ["", "accept A", "issue A", "require A"].map(Self.secrets)
+        for (own, newcomer) in steps.enumerated() {
+            for (theirs, member) in steps.enumerated() {
+                #expect(Self.admits(newcomer, to: [member, member]) == (abs(own - theirs) <= 1))
+            }
+        }
+    }
+
+    @Test(arguments: [
+        ("require B", ["require A"], false),
+        ("accept B", ["accept A", "accept A"], false),
+        ("require B A", ["require A B", "require A B"], true),
+        ("require A", ["issue A", "issue A", "accept A"], false),
+        ("require A", ["require B", "require A", "require A"], true),
+        ("require B", ["require B", "require A", "require A"], false),
+        ("require A", ["require A", "require B"], true),
+    ])
+    func `a newcomer must fit all members but those that the doctor blames`(
+        newcomer: String, members: [String], isAdmitted: Bool
+    ) {
+        #expect(Self.admits(Self.secrets(newcomer), to: members.map(Self.secrets)) == isAdmitted)
+    }
+
+    @Test(arguments: [
+        ("", ["/", "/", "/"], false), ("/a", ["/", "/", ""], false), ("/", ["", "", ""], false),
+        ("/b,/a", ["/a,/b"], true), ("/", ["/", "/", ""], true), ("", ["/", "", ""], true),
+    ])
+    func `a newcomer must inherit as most members do`(
+        newcomer: String, members: [String], isAdmitted: Bool
+    ) {
+        let settings = members.map { ["acl.inherit": $0] }
+        #expect(Self.admits(["acl.inherit": newcomer], to: settings) == isAdmitted)
     }
 
     @Test(arguments: [("accept A", "accept B"), ("require A B", "require A C")])

@@ -221,7 +221,33 @@ struct EnsembleRun: Sendable {
 
         try await checkClientAddress(of: newcomer, in: members)
         try await checkSecureAddress(of: newcomer, in: members)
-        return assumptions
+        let facts = await survey.addingSettings(client.probe).facts
+        return assumptions + (try checkIsolation(of: id, among: facts))
+    }
+
+    /// Compares a new member's `sessionSecret.*` and `acl.inherit` with those of the members. Its files may
+    /// come from a folder that has missed later changes.
+    ///
+    /// - Returns: what was assumed about the server.
+    private func checkIsolation(of id: ServerID, among servers: [MemberFacts]) throws -> [String] {
+        let known = servers.filter { $0.now.serverID != nil }
+        let ids = view.configuration.members.map(\.id)
+        let leaving = ids.filter { journal.history.last?.member($0) == nil }
+        let members = (ids.filter { !leaving.contains($0) } + leaving).compactMap { member in
+            known.first { $0.id == member }
+        }
+
+        guard let newcomer = known.first(where: { $0.id == id }), !members.isEmpty else {
+            return [
+                "server \(id) is assumed to have the members' sessionSecret and acl.inherit keys, because "
+                    + "conf could not be read; run `aviary doctor` afterwards"
+            ]
+        }
+        if let difference = newcomer.isolationDifference(from: members) {
+            throw EnsembleRefusal(reason: "server \(id) \(difference), and restart it")
+                .stating(([newcomer] + members).compactMap(\.assumption))
+        }
+        return []
     }
 
     /// Checks the client address in a new member's `server.N` line. That address overrides

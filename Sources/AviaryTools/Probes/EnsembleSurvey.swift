@@ -98,6 +98,24 @@ struct EnsembleSurvey: Sendable {
         return survey
     }
 
+    /// A copy of this survey, with the `conf` of the servers that give it only to an administrator, or
+    /// have no quorum. It logs in, so do not use this for polling.
+    func addingSettings(_ probe: ServerProbe) async -> EnsembleSurvey {
+        var administrator = probe
+        administrator.bypassesWhitelist = true
+
+        var survey = self
+        survey.servers = await servers.concurrentMap { [administrator] in
+            var server = $0
+            let sample = server.facts.now
+            if sample.settings == nil, sample.isLeaderless || sample.version?.isAviary == true {
+                await administrator.askLocalFacts(server.endpoint, into: &server.facts.now)
+            }
+            return server
+        }
+        return survey
+    }
+
     /// Finds the member list: in `conf`, in a session, or else from a member without a quorum.
     private mutating func locator(_ probe: ServerProbe, members known: EnsembleConfiguration?) async
         -> MemberLocator?

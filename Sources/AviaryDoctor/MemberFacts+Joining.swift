@@ -1,0 +1,38 @@
+import AviaryCore
+import AviaryText
+import AviaryWire
+
+extension MemberFacts {
+    /// Applies the checks `session-secrets` and `acl-inheritance` to a server that is about to join. A
+    /// difference among the members themselves is not held against it.
+    ///
+    /// - Parameter members: those that will leave come last, so that they lose a tie.
+    /// - Returns: how this server differs, as a phrase to follow its name. Nil if it fits, or if its `conf`
+    ///   or that of all members is unknown.
+    package func isolationDifference(from members: [MemberFacts]) -> String? {
+        guard let own = MemberPasswords(self) else { return nil }
+        let known = members.filter { $0.now.settings != nil }
+
+        let majority = known.compactMap(MemberPasswords.init).separatingMinority().majority
+        if let other = majority.first(where: { !own.fits($0) }) {
+            return
+                "has other sessionSecret keys than the members (\(own.keys), while \(other.name) "
+                + "has \(other.keys)), so sessions could not move between them; copy a member's keys "
+                + "and secrets to it"
+        }
+
+        let inherited = ACLInheritance(now.inheritedPaths)
+        for path in ACLInheritance((known + [self]).flatMap(\.now.inheritedPaths)).paths {
+            let inherits = inherited.passesOn(from: path)
+            let differingCount = known.count {
+                ACLInheritance($0.now.inheritedPaths).passesOn(from: path) != inherits
+            }
+            if differingCount * 2 > known.count {
+                return
+                    "\(inherits ? "inherits" : "does not inherit") ACLs below \(path.shown), unlike "
+                    + "the members; give it their acl.inherit"
+            }
+        }
+        return nil
+    }
+}
