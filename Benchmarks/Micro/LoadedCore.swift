@@ -21,7 +21,8 @@ final class LoadedCore {
         settings.memoryLimitBytes = 1 << 40
         core = ServerCore(
             settings: settings, tree: DataTree(hashSeed: 42, extendedTypes: true),
-            authentication: Authentication(digest: nil), randomSeed: 7, at: now)
+            authentication: Authentication(digest: nil), randomSeed: 7,
+            sessionIDKey: SipHashKey(low: 7, high: 7), at: now)
         step(.started)
         connect()
         for number in 0..<nodes {

@@ -68,10 +68,12 @@ package struct ServerCore: ~Copyable, Sendable {
     ///   - tree: the recovered tree; its sessions restart their timeouts.
     ///   - storedSupporters: the members known to support Keeper's extensions at the last stop.
     ///   - randomSeed: for the hash of watched paths and the snapshot schedule.
+    ///   - sessionIDKey: for drawing session ids. It must be new at each start, and must not follow
+    ///     from `randomSeed`, whose effects clients can observe.
     package init(
         settings: ServerSettings, tree: consuming DataTree, authentication: Authentication,
         topology: Topology = .standalone, storedSupporters: [ServerID] = [], randomSeed: UInt64,
-        at now: Now
+        sessionIDKey: SipHashKey, at now: Now
     ) {
         self.settings = settings
         context = StepContext(
@@ -80,8 +82,10 @@ package struct ServerCore: ~Copyable, Sendable {
         pipeline = WritePipeline(settings, access, for: tree)
         database = Database(tree, access, hashSeed: randomSeed)
         connections = ConnectionTable(settings)
+        let isMember = if case .member = topology { true } else { false }
         sessions = SessionLifecycle(
-            settings, authentication.sessionPasswords, seed: randomSeed, at: now)
+            settings, authentication.sessionPasswords, isMember: isMember, idKey: sessionIDKey,
+            seed: randomSeed, at: now)
         authenticator = Authenticator(authentication, settings)
         learnerWindows = LearnerWindows(limit: settings.learnerWindowBytes)
         extensionSupport = ExtensionSupport(settings.server, stored: storedSupporters)

@@ -67,6 +67,8 @@ package struct Server: Sendable {
             authentication: inputs.authentication,
             topology: configuration.topology(recovered: data.recovered),
             storedSupporters: data.supporters, randomSeed: .random(in: 1...UInt64.max),
+            sessionIDKey: SipHashKey(
+                low: .random(in: 0...UInt64.max), high: .random(in: 0...UInt64.max)),
             at: Clock.now)
         core.standaloneLossPoint = data.lossPoint
         let disk = DiskThreads(

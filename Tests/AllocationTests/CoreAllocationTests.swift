@@ -52,7 +52,8 @@ final class CountedCore {
         settings.maximumTurnWork = .max
         var core = ServerCore(
             settings: settings, tree: DataTree(hashSeed: 42, extendedTypes: true),
-            authentication: Authentication(digest: nil), randomSeed: 7, at: now)
+            authentication: Authentication(digest: nil), randomSeed: 7,
+            sessionIDKey: SipHashKey(low: 7, high: 7), at: now)
         var effects = StepEffects()
         core.step(.started, at: now, into: &effects)
         let remote = RemoteAddress(host: "127.0.0.1", port: 4000)

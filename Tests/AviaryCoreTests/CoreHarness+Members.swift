@@ -12,6 +12,7 @@ extension CoreHarness {
     static func member(
         _ id: Int64, lastZxid: Zxid = .zero, endOfEpoch: UInt32 = .max,
         holdsConnections: Bool? = nil, usesObserverMasters: Bool = false,
+        authentication: Authentication? = nil,
         _ change: (inout ServerSettings) -> Void = { _ in }
     ) -> CoreHarness {
         var quorum = QuorumSettings(
@@ -26,15 +27,19 @@ extension CoreHarness {
             {
                 $0.server = ServerID(id)
                 change(&$0)
-            }, topology: .member(quorum, QuorumPeer.Recovered(lastZxid: lastZxid)))
+            }, authentication: authentication,
+            topology: .member(quorum, QuorumPeer.Recovered(lastZxid: lastZxid)))
     }
 
     /// Server 3, which leads epoch 1 and is followed by server 1.
     static func leader(
         endOfEpoch: UInt32 = .max, holdsConnections: Bool? = nil,
+        authentication: Authentication? = nil,
         _ change: (inout ServerSettings) -> Void = { _ in }
     ) -> CoreHarness {
-        let harness = member(3, endOfEpoch: endOfEpoch, holdsConnections: holdsConnections, change)
+        let harness = member(
+            3, endOfEpoch: endOfEpoch, holdsConnections: holdsConnections,
+            authentication: authentication, change)
         harness.elect(3, with: 1)
         harness.meet(1, over: followerLink)
         harness.follower = followerLink
@@ -43,8 +48,10 @@ extension CoreHarness {
     }
 
     /// Server 1, which follows server 3 in epoch 1.
-    static func follower(_ change: (inout ServerSettings) -> Void = { _ in }) -> CoreHarness {
-        let harness = member(1, change)
+    static func follower(
+        authentication: Authentication? = nil, _ change: (inout ServerSettings) -> Void = { _ in }
+    ) -> CoreHarness {
+        let harness = member(1, authentication: authentication, change)
         harness.elect(3, with: 3)
         harness.joinLeader()
         return harness

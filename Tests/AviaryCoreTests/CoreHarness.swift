@@ -45,7 +45,7 @@ final class CoreHarness {
         core = ServerCore(
             settings: settings, tree: tree,
             authentication: authentication ?? Authentication(digest: Self.digest),
-            topology: topology, randomSeed: 7, at: now)
+            topology: topology, randomSeed: 7, sessionIDKey: SipHashKey(low: 7, high: 7), at: now)
         step(.started)
     }
 

@@ -11,7 +11,7 @@ struct SessionOwnerTests {
         let now = Now(monotonicMilliseconds: 0, wallMilliseconds: 0)
         let (session, connection) = (SessionID(7), ConnectionID(slot: 1, generation: 1))
         let follower = SessionTracker.Owner.learner(LinkID(1))
-        var tracker = SessionTracker(server: ServerID(1), tickMilliseconds: 1, at: now)
+        var tracker = SessionTracker(tickMilliseconds: 1)
         tracker.add(session, timeoutMilliseconds: 9, owner: follower, at: now)
         tracker.attach(session, to: .connection(connection), timeoutMilliseconds: 9, at: now)
         tracker.detach(session, from: connection)

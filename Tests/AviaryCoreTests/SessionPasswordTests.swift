@@ -10,16 +10,13 @@ struct SessionPasswordTests {
         { id in id.password.map { $0 ^ secret } }
     }
 
-    private static func server(
-        _ step: SessionPasswords.Step?, randomBits: UInt64 = 1 << 40,
-        tree: consuming DataTree = DataTree(hashSeed: 42, extendedTypes: true)
-    ) -> CoreHarness {
+    private static func authentication(_ step: SessionPasswords.Step?) -> Authentication {
         var authentication = Authentication(digest: nil)
         if let step {
             authentication.sessionPasswords = SessionPasswords(
-                step, keyed: keyed(1), other: keyed(2), randomBits: randomBits)
+                step, keyed: keyed(1), other: keyed(2))
         }
-        return CoreHarness(authentication: authentication, tree: tree)
+        return authentication
     }
 
     private static func connect(
@@ -30,16 +27,6 @@ struct SessionPasswordTests {
         return (client, try #require(client.connectResponse()))
     }
 
-    private static func tree(with sessions: [SessionID]) -> DataTree {
-        var tree = DataTree(hashSeed: 42, extendedTypes: true)
-        for (index, id) in sessions.enumerated() {
-            let header = TxnHeader(
-                session: id, cxid: 0, zxid: Zxid(Int64(index + 1)), time: 0, type: .createSession)
-            tree.apply(header, .createSession(timeoutMilliseconds: 10_000))
-        }
-        return tree
-    }
-
     /// Secret 0 gives Apache's password, 1 is the server's, 2 its second, and 3 a stranger's.
     @Test(
         arguments: [
@@ -48,7 +35,7 @@ struct SessionPasswordTests {
     func `each step issues one password at every connect, and accepts its own set`(
         step: SessionPasswords.Step?, issued: UInt8, accepted: [UInt8]
     ) throws {
-        let harness = Self.server(step)
+        let harness = CoreHarness(authentication: Self.authentication(step))
         let first = try Self.connect(to: harness).response
         let id = first.session
         #expect(first.password == Self.keyed(issued)(id))
@@ -63,10 +50,8 @@ struct SessionPasswordTests {
 
     @Test(arguments: [false, true])
     func `a wrong password leaves the owner its connection and its nodes`(isLocal: Bool) throws {
-        var authentication = Authentication(digest: nil)
-        authentication.sessionPasswords = SessionPasswords(
-            .require, keyed: Self.keyed(1), randomBits: 0)
-        let harness = CoreHarness({ $0.localSessions = isLocal }, authentication: authentication)
+        let harness = CoreHarness(
+            { $0.localSessions = isLocal }, authentication: Self.authentication(.require))
         let (owner, response) = try Self.connect(to: harness)
         #expect(owner.create("/lock", flags: isLocal ? 0 : 1)?.error == 0)
 
@@ -84,22 +69,58 @@ struct SessionPasswordTests {
         #expect(!owner.isClosed)
     }
 
-    @Test(arguments: [0, 1 << 40, UInt64.max] as [UInt64])
-    func `with a secret, ids start at random and skip only those in use`(bits: UInt64) throws {
-        let start = SessionID.first(server: 1, randomBits: bits).rawValue
-        let used = [0, 1, 3, 1000].map { SessionID(start + $0) }
-        let harness = Self.server(.accept, randomBits: bits, tree: Self.tree(with: used))
-
-        let ids = try (0..<3).map { _ in try Self.connect(to: harness).response.session.rawValue }
-        #expect(ids == [start + 2, start + 4, start + 5])
-        #expect(ids.allSatisfy { $0 >> 56 == 1 })
+    @Test(arguments: [nil, .accept, .issue, .require] as [SessionPasswords.Step?])
+    func `an id is marked at every step of a secret`(step: SessionPasswords.Step?) throws {
+        let harness = CoreHarness(authentication: Self.authentication(step))
+        let id = try Self.connect(to: harness).response.session
+        #expect(id.rawValue >> 55 == (step == nil ? 0b10 : 0b11))
     }
 
-    @Test func `after the way back, ids do not continue among those that were random`() throws {
-        let random = SessionID.first(server: 1, randomBits: 1 << 40)
-        let fromClock = SessionID.first(server: 1, monotonicMilliseconds: 2_000_000)
-        let harness = Self.server(nil, tree: Self.tree(with: [random, fromClock]))
+    @Test(
+        arguments: [
+            (nil, false, true), (nil, true, false), (.accept, false, false), (.accept, true, false),
+            (.require, false, false), (.require, true, false),
+        ] as [(SessionPasswords.Step?, Bool, Bool)])
+    func `where keys may differ, a follower refuses a password only once the session has ended`(
+        step: SessionPasswords.Step?, isMarked: Bool, answers: Bool
+    ) throws {
+        let harness = CoreHarness.follower(authentication: Self.authentication(step))
+        let id = SessionID(server: 2, hasSecretMark: isMarked, randomBits: 1 << 40)
+        func answer() throws -> SessionID? {
+            let client = try #require(harness.connect())
+            client.shake(session: id, password: Self.keyed(3)(id))
+            let response = client.connectResponse()
+            #expect(client.isClosed)
+            #expect(harness.saidToLeader().isEmpty)
+            return response?.session
+        }
 
-        #expect(try Self.connect(to: harness).response.session.rawValue == fromClock.rawValue + 1)
+        harness.decide(
+            .createSession(timeoutMilliseconds: 10_000), .createSession, session: id, cxid: 0,
+            zxid: zxid(1, 1))
+        _ = harness.saidToLeader()
+        #expect(try answer() == (answers ? SessionID.none : nil))
+
+        harness.decide(
+            .closeSession(ephemerals: []), .closeSession, session: id, cxid: 1, zxid: zxid(1, 2))
+        _ = harness.saidToLeader()
+        #expect(try answer() == SessionID.none)
+    }
+
+    /// No other member knows a local session, so its client has nowhere else to go.
+    @Test(arguments: [false, true])
+    func `a leader answers an unverified password only for a local session, and keeps the owner`(
+        isLocal: Bool
+    ) throws {
+        let harness = CoreHarness.leader(authentication: Self.authentication(.require)) {
+            $0.localSessions = isLocal
+        }
+        let (owner, response) = try Self.connect(to: harness)
+
+        let other = try #require(harness.connect())
+        other.shake(session: response.session, password: Self.keyed(3)(response.session))
+        #expect(other.connectResponse()?.session == (isLocal ? SessionID.none : nil))
+        #expect(other.isClosed)
+        #expect(owner.create("/mine")?.error == 0)
     }
 }

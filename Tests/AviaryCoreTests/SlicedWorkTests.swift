@@ -24,9 +24,17 @@ struct SlicedWorkTests {
         #expect(harness.core.sessionCount == 0 && harness.core.tree.ephemeralCount == 0)
     }
 
-    @Test func `a session that is renewed while queued for expiry does not expire`() {
+    @Test func `a session that is renewed while queued for expiry does not expire`() throws {
         let harness = CoreHarness()
-        let (large, late) = (harness.client(), harness.client())
+        var clients = [try #require(harness.connect()), try #require(harness.connect())]
+        for client in clients {
+            client.shake()
+            _ = client.connectResponse()
+        }
+
+        // Sessions that are due together expire in the order of their ids.
+        clients.sort { $0.session < $1.session }
+        let (large, late) = (clients[0], clients[1])
         for _ in 0..<SessionLifecycle.expirySliceWork { _ = large.create("/e", flags: 3) }
         harness.advance(milliseconds: 12_000)
         _ = late.exists("/")

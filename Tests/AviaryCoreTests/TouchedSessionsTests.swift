@@ -9,7 +9,7 @@ struct TouchedSessionsTests {
     @Test func `a learner reports each active global session once, and forgets detached ones`() {
         let now = Now(monotonicMilliseconds: 0, wallMilliseconds: 0)
         let connection = ConnectionID(slot: 1, generation: 1)
-        var tracker = SessionTracker(server: ServerID(1), tickMilliseconds: 1, at: now)
+        var tracker = SessionTracker(tickMilliseconds: 1)
         func reported() -> [Int64] { tracker.takeTouched().map(\.session.rawValue) }
         func add(_ id: Int64) {
             tracker.add(

@@ -89,19 +89,16 @@ struct TreePitfallTests {
         #expect(tree.persistedStat(of: parent) == stat)
     }
 
-    @Test func `H.34: a session id starts with the server id and is never 0 or the minimum`() {
-        var now = Now(monotonicMilliseconds: 1_000_000, wallMilliseconds: 0)
-        for (server, top) in [(1, 1), (2, 2), (254, 254), (300, 44)] as [(Int64, Int64)] {
-            var tracker = SessionTracker(server: ServerID(server), tickMilliseconds: 1, at: now)
-            let (first, second) = (tracker.makeID(), tracker.makeID())
-            #expect(first.rawValue >> 56 & 0xff == top)
-            #expect(second.rawValue == first.rawValue + 1)
-        }
-        now.monotonicMilliseconds = 0
-        for server in [0, 128] as [Int64] {
-            var tracker = SessionTracker(server: ServerID(server), tickMilliseconds: 1, at: now)
-            let id = tracker.makeID().rawValue
-            #expect(id != 0 && id != .min)
+    @Test(arguments: [(0, 0), (1, 1), (128, 128), (254, 254), (300, 44)] as [(Int64, Int64)])
+    func `H.34: a session id starts with the server id and is never 0 or the minimum`(
+        server: Int64, top: Int64
+    ) {
+        var ids = SessionIDGenerator(
+            server: ServerID(server), hasSecret: false, key: SipHashKey(low: 0, high: 0))
+        for _ in 0..<100 {
+            let id = ids.next { _ in false }
+            #expect(id.rawValue >> 56 & 0xff == top)
+            #expect(NodeOwner.session(id).session(extendedTypes: true) == id)
         }
     }
 }

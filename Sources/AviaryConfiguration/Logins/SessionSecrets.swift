@@ -29,8 +29,7 @@ package struct SessionSecrets: Sendable {
 
     package var passwords: SessionPasswords {
         SessionPasswords(
-            step, keyed: Self.derivation(with: secret), other: other.map(Self.derivation),
-            randomBits: .random(in: 0...UInt64.max))
+            step, keyed: Self.derivation(with: secret), other: other.map(Self.derivation))
     }
 
     /// The lines of `conf`, with which `aviary doctor` compares the members' secrets.
@@ -63,7 +62,7 @@ package struct SessionSecrets: Sendable {
         let path = name.located(beside: configuration.file, exists: Files.exists)
         let secret = try read(path, named: key)
 
-        // A relative path has two places, and the wrong secret would expire sessions.
+        // A relative path has two places, and the wrong secret would turn clients away.
         if let beside = name.placed(beside: configuration.file), Files.exists(beside),
             try read(beside, named: key) != secret
         {
@@ -79,7 +78,7 @@ package struct SessionSecrets: Sendable {
     private static func read(_ path: String, named key: String) throws(ConfigurationError)
         -> Secret<[UInt8]>
     {
-        // A new secret would start this member, and expire every session that comes to it.
+        // A new secret would start this member, which would then turn the others' clients away.
         let advice =
             "\(key) needs a copy of the other members' secret, or for the first of them the output "
             + "of: openssl rand -hex 32"

@@ -33,6 +33,9 @@ struct SessionLifecycle: ~Copyable, Sendable {
     }
 
     let passwords: SessionPasswords
+    /// Whether a client may have other members to try.
+    private let isMember: Bool
+    private var ids: SessionIDGenerator
     private(set) var tracker: SessionTracker
     private(set) var throttle: ConnectionThrottle
     private var closed = ClosedSessions()
@@ -43,11 +46,15 @@ struct SessionLifecycle: ~Copyable, Sendable {
     /// Sessions that may not reconnect here for now; tests use this to cut a client off.
     var barred: Set<SessionID> = []
 
-    init(_ settings: ServerSettings, _ passwords: SessionPasswords, seed: UInt64, at now: Now) {
+    init(
+        _ settings: ServerSettings, _ passwords: SessionPasswords, isMember: Bool,
+        idKey: SipHashKey, seed: UInt64, at now: Now
+    ) {
         self.passwords = passwords
-        tracker = SessionTracker(
-            server: settings.server, tickMilliseconds: settings.tickTimeMilliseconds,
-            randomBits: passwords.randomBits, at: now)
+        self.isMember = isMember
+        ids = SessionIDGenerator(
+            server: settings.server, hasSecret: passwords.hasSecret, key: idKey)
+        tracker = SessionTracker(tickMilliseconds: settings.tickTimeMilliseconds)
         throttle = ConnectionThrottle(settings.connectionThrottle, seed: seed, at: now)
     }
 
@@ -59,11 +66,9 @@ struct SessionLifecycle: ~Copyable, Sendable {
     /// - Parameter grace: nil unless this server leads, and so takes over all sessions.
     mutating func restart(with timeouts: [SessionID: Int32], grace: ExpiryGrace?, at now: Now) {
         tracker.removeAll()
+        guard let grace else { return }
         for (id, timeout) in timeouts.sorted(by: { $0.key < $1.key }) {
-            tracker.reserve(id)
-            if let grace {
-                tracker.inherit(id, timeoutMilliseconds: timeout, grace: grace, at: now)
-            }
+            tracker.inherit(id, timeoutMilliseconds: timeout, grace: grace, at: now)
         }
     }
 
@@ -107,7 +112,8 @@ struct SessionLifecycle: ~Copyable, Sendable {
             max(request.timeoutMilliseconds, context.settings.minimumSessionTimeoutMilliseconds),
             context.settings.maximumSessionTimeoutMilliseconds)
         if request.session == .none {
-            let id = tracker.makeID(besides: database.tree.sessions)
+            let global = database.tree.sessions
+            let id = ids.next { [tracker] in global[$0] != nil || tracker[$0] != nil }
             return create(id, as: mode, on: slot, reply: &reply, &connections, &context)
         }
         return reattach(
@@ -171,6 +177,10 @@ struct SessionLifecycle: ~Copyable, Sendable {
         } else if mode == .readOnly && !isKnown && !wasLocal {
             // Only the leader knows whether a global session is still valid.
             connections.close(slot, .notServing, &context)
+        } else if !isOwner, isGlobal, isMember, passwords.mayDifferAmongMembers(for: id) {
+            // The only refusal in the protocol says "expired". Without it, the client tries the next
+            // member. The leader must not be asked, because it would disconnect the session's owner.
+            connections.close(slot, .wrongPassword(id), &context)
         } else if !isOwner {
             refuseSession(on: slot, .wrongPassword(id), reply: &reply, &connections, &context)
         } else if isKnown, mode == .leader(resumesAtOnce: false), tracker[id]?.isLocal == false {

@@ -23,21 +23,17 @@ package struct SessionPasswords: Sendable {
 
     private let issued: Derivation
     private let accepted: [Derivation]
-    /// Where session ids begin; nil to begin at the clock. Whoever had an id knows its password, and
-    /// after a reboot the clock would give the same ids again.
-    let randomBits: UInt64?
+    let hasSecret: Bool
 
-    /// Apache's passwords, which anyone can compute.
+    /// Apache's passwords, which anyone who knows the id can compute.
     package init() {
         issued = { $0.password }
         accepted = [issued]
-        randomBits = nil
+        hasSecret = false
     }
 
     /// - Parameter other: the hash with a second secret, which is only accepted.
-    package init(
-        _ step: Step, keyed: @escaping Derivation, other: Derivation? = nil, randomBits: UInt64
-    ) {
+    package init(_ step: Step, keyed: @escaping Derivation, other: Derivation? = nil) {
         let apache = SessionPasswords()
         var accepted = [keyed]
         if let other { accepted.append(other) }
@@ -45,7 +41,7 @@ package struct SessionPasswords: Sendable {
 
         issued = step == .accept ? apache.issued : keyed
         self.accepted = accepted
-        self.randomBits = randomBits
+        hasSecret = true
     }
 
     func password(of id: SessionID) -> [UInt8] { issued(id) }
@@ -53,6 +49,9 @@ package struct SessionPasswords: Sendable {
     func accepts(_ password: [UInt8]?, for id: SessionID) -> Bool {
         accepted.contains { $0(id).isEqualInConstantTime(to: password ?? []) }
     }
+
+    /// Whether a password that this server does not accept may come from a member with other keys.
+    func mayDifferAmongMembers(for id: SessionID) -> Bool { hasSecret || id.hasSecretMark }
 }
 
 extension [UInt8] {

@@ -58,38 +58,16 @@ struct SessionTracker: Sendable {
     /// that is first called, which only a learner does.
     private var changed: [SessionID]?
     private(set) var localCount = 0
-    private var nextID: SessionID
     /// Expiry is suspended.
     private(set) var isPaused = false
 
-    /// - Parameter randomBits: see `SessionPasswords.randomBits`.
-    init(server: ServerID, tickMilliseconds: Int64, randomBits: UInt64? = nil, at now: Now) {
+    init(tickMilliseconds: Int64) {
         self.tickMilliseconds = tickMilliseconds
-        let server = UInt8(truncatingIfNeeded: server.rawValue)
-        nextID =
-            randomBits.map { .first(server: server, randomBits: $0) }
-            ?? .first(server: server, monotonicMilliseconds: now.monotonicMilliseconds)
     }
 
     var count: Int { sessions.count }
 
     subscript(id: SessionID) -> Session? { sessions[id] }
-
-    /// A new session id: never 0, the owner value that marks containers, or that of a global session.
-    mutating func makeID(besides global: [SessionID: Int32] = [:]) -> SessionID {
-        defer { nextID.rawValue &+= 1 }
-        while nextID.rawValue == 0 || nextID.rawValue == .min || global[nextID] != nil {
-            nextID.rawValue &+= 1
-        }
-        return nextID
-    }
-
-    /// Continues after an id found in the tree, in case a reboot has set the clock back. The ids
-    /// after a random one may belong to closed sessions, so `makeID` only skips that one.
-    mutating func reserve(_ id: SessionID) {
-        let isSameServer = id.rawValue >> 56 == nextID.rawValue >> 56
-        if isSameServer && !id.isRandom && id >= nextID { nextID.rawValue = id.rawValue &+ 1 }
-    }
 
     mutating func add(
         _ id: SessionID, timeoutMilliseconds: Int32, owner: Owner?, isLocal: Bool = false,
@@ -226,7 +204,6 @@ struct SessionTracker: Sendable {
         return touched.sorted { $0.session < $1.session }
     }
 
-    /// Forgets all sessions, but not which ids were issued.
     mutating func removeAll() {
         sessions = [:]
         ticks = [:]

@@ -234,7 +234,6 @@ extension SimulatedClient: WireClient {
                 simulator.fail(
                     .sessionsNeedTheirPassword, "\(name) takes over session \(response.session)")
             }
-            simulator.statistics[.takeoversRefused] += 1
             return drop(simulator)
         }
         guard response.session != .none else {

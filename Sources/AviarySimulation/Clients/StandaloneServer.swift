@@ -33,6 +33,7 @@ package final class StandaloneServer {
             settings: settings,
             tree: DataTree(hashSeed: seed, extendedTypes: settings.extendedTypes),
             authentication: Authentication(digest: nil), randomSeed: seed,
+            sessionIDKey: SipHashKey(low: seed, high: 0),
             at: Self.clock(at: timeline.now))
         step { core, now, effects in core.step(.started, at: now, into: &effects) }
     }

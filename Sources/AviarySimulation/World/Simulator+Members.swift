@@ -85,10 +85,11 @@ extension Simulator {
         quorum.incarnation = incarnations.next()
         var authentication = Authentication(digest: nil)
         if knobs.secretStage > 0 { authentication.sessionPasswords = drawPasswords() }
+        let seed = random.next()
         let core = ServerCore(
             settings: member.settings, tree: tree, authentication: authentication,
             topology: isAlone ? .standalone : .member(quorum, recovered),
-            randomSeed: random.next(), at: time)
+            randomSeed: seed, sessionIDKey: SipHashKey(low: seed, high: 0), at: time)
         let server = LiveServer(member, core: core, state: startup.state, log: log, store: store)
         server.hadRecoveringFile = hadRecoveringFile
         server.hadTornMarker = hadTornMarker
@@ -102,7 +103,7 @@ extension Simulator {
         guard let step = steps[index] else { return SessionPasswords() }
 
         // No simulated client attacks the hash, so any other function of the id will do.
-        return SessionPasswords(step, keyed: { $0.password.map { ~$0 } }, randomBits: random.next())
+        return SessionPasswords(step, keyed: { $0.password.map { ~$0 } })
     }
 
     // MARK: Stopping
@@ -276,6 +277,8 @@ extension Simulator {
         case .sessionExpired(let session, _):
             // The run with its closeSession may end only after the session has been heard of again.
             server.silenceAtExpiry[session] = silence(of: session, at: server)
+        case .connectionEnded(let ended) where ended.end.isWrongPassword:
+            statistics[.takeoversRefused] += 1
         case .treeFull: statistics[.fullTrees] += 1
         case .quorum(let report):
             note("\(id) reports \(report)")
@@ -322,5 +325,11 @@ extension Simulator {
             step(server) { core, now, effects in core.step(.deadlinePassed, at: now, into: &effects)
             }
         }
+    }
+}
+
+extension ConnectionEnd {
+    fileprivate var isWrongPassword: Bool {
+        if case .wrongPassword = self { true } else { false }
     }
 }

@@ -1,5 +1,5 @@
-/// A session id, unique in the ensemble: the server id in the top byte, then a timestamp, then a
-/// counter.
+/// A session id, unique in the ensemble. Its top byte is the id of the server that opened the session.
+/// The order of two ids does not show which session is older.
 public struct SessionID: Hashable, Comparable, Sendable, CustomStringConvertible {
     public var rawValue: Int64
 
@@ -9,26 +9,17 @@ public struct SessionID: Hashable, Comparable, Sendable, CustomStringConvertible
 
     public static let none = SessionID(0)
 
-    /// The first id that a server assigns after startup; later ones increment it.
-    ///
-    /// Source: SessionTrackerImpl.initializeNextSessionId, ZooKeeper 3.9.5.
-    package static func first(server: UInt8, monotonicMilliseconds: Int64) -> SessionID {
-        let time = (UInt64(bitPattern: monotonicMilliseconds) << 24) >> 8
-        return SessionID(Int64(bitPattern: time | UInt64(server) << 56))
+    /// - Parameter randomBits: the id takes 55 of them.
+    package init(server: UInt8, hasSecretMark: Bool, randomBits: UInt64) {
+        let mark = hasSecretMark ? Self.secretMark : 0
+        self.init(Int64(bitPattern: UInt64(server) << 56 | mark | randomBits >> 9))
     }
 
-    /// The first id that a server with a session secret assigns after startup.
-    ///
-    /// The counter's top bit is set, which takes a clock 17 years. The next is clear, so that counting
-    /// never reaches the server id.
-    package static func first(server: UInt8, randomBits: UInt64) -> SessionID {
-        SessionID(Int64(bitPattern: UInt64(server) << 56 | randomMark | randomBits >> 10))
-    }
+    /// Whether the server that opened the session had a session secret. Apache's ids reach this bit
+    /// only after 17 years of uptime.
+    package var hasSecretMark: Bool { UInt64(bitPattern: rawValue) & Self.secretMark != 0 }
 
-    /// Whether this id was counted from a random one, and not from the clock.
-    package var isRandom: Bool { UInt64(bitPattern: rawValue) & Self.randomMark != 0 }
-
-    private static var randomMark: UInt64 { 1 << 55 }
+    private static var secretMark: UInt64 { 1 << 55 }
 
     public static func < (left: SessionID, right: SessionID) -> Bool {
         left.rawValue < right.rawValue
@@ -45,7 +36,7 @@ public struct SessionID: Hashable, Comparable, Sendable, CustomStringConvertible
     public var description: String { "0x" + String(UInt64(bitPattern: rawValue), radix: 16) }
 
     /// The 16-byte password for resuming the session on a server without a session secret. It is
-    /// derived from the id, and so guards against mistakes but not attackers.
+    /// derived from the id, so whoever knows the id can resume the session.
     ///
     /// Source: ZooKeeperServer.generatePasswd (`java.util.Random` seeded with the id), 3.9.5.
     package var password: [UInt8] {

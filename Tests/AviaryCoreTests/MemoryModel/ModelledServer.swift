@@ -107,7 +107,8 @@ final class ModelledServer {
         settings.writeWindowBytes /= mix.scale
         core = ServerCore(
             settings: settings, tree: DataTree(hashSeed: 42, extendedTypes: false),
-            authentication: Authentication(digest: CoreHarness.digest), randomSeed: 7, at: now)
+            authentication: Authentication(digest: CoreHarness.digest), randomSeed: 7,
+            sessionIDKey: SipHashKey(low: 7, high: 7), at: now)
         core.step(.started, at: now, into: &effects)
         measure()
     }

@@ -19,7 +19,7 @@ final class FuzzServer {
         limits = Self.settings(profile)
         core = ServerCore(
             settings: limits, tree: FuzzTree.make(), authentication: Self.authentication(profile),
-            randomSeed: 7, at: now)
+            randomSeed: 7, sessionIDKey: SipHashKey(low: 7, high: 7), at: now)
         step(.started)
     }
 

@@ -72,8 +72,13 @@ def session_text(session_id: int) -> str:
 
 
 def resume(connect, session: tuple[int, bytes]) -> rawclient.RawClient | None:
-    """None if the server refuses the password. `connect` takes the options of `RawClient`."""
+    """None if the server refuses the password, which a member does by closing the connection.
+
+    `connect` takes the options of `RawClient`.
+    """
     try:
         return connect(session=session)
-    except rawclient.Refused:
+    except ConnectionRefusedError:
+        raise
+    except (rawclient.Refused, ConnectionError):
         return None

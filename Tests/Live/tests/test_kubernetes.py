@@ -260,7 +260,8 @@ class Chart(ChartCase):
 
         def assert_refused(session):
             for pod in self.workload.servers():
-                self.assertRaises(rawclient.Refused, rawclient.RawClient, self.workload.endpoint(pod), session=session)
+                with self.assertRaisesRegex(ConnectionError, "the server closed the connection"):
+                    rawclient.RawClient(self.workload.endpoint(pod), session=session)
 
         secret = {"session-secret": b"0123456789abcdef" * 4 + b"\n"}
         self.secret("sessions", secret)

@@ -1,8 +1,10 @@
 """Session passwords from a secret: which ones each step accepts, and that stock clients survive every step.
 
-If EARLIER_AVIARY names the `aviary` of an earlier release, the rolling restarts end with that program before Apache.
+If EARLIER_AVIARY names the `aviary` of an earlier release, the rolling restarts move to that program before Apache.
 """
 
+import contextlib
+import itertools
 import os
 import re
 import shlex
@@ -13,6 +15,7 @@ import unittest
 import harness
 import peers
 from harness import bulk, ensembles, isolated, operations, rawclient, session_secrets, tools, wait_until
+from harness.deployment import WAIT_SECONDS, DeploymentCase
 from harness.ensembles import APACHE_39, AVIARY
 from harness.marks import needs_apache_39, needs_curator, needs_kazoo, only_aviary
 from harness.session_secrets import NO_KEYS, SECRETS, Keys, derived_password
@@ -46,6 +49,21 @@ class OneServerCase(ToolCase):
         return client
 
 
+class Ids(OneServerCase):
+    def test_no_id_is_near_another_of_the_same_or_an_earlier_start(self):
+        ids = []
+        for keys, top in ((NO_KEYS, 0b10), (NO_KEYS, 0b10), (Keys("require"), 0b11)):
+            self.restart(keys)
+            for _ in range(10):
+                client = self.connect()
+                ids.append(client.session[0])
+                client.close_session()
+                self.assertEqual(top, ids[-1] >> 55)
+
+        # Chance brings two of these ids that close in one of 40 million runs.
+        self.assertGreater(min(later - earlier for earlier, later in itertools.pairwise(sorted(ids))), 2**21)
+
+
 class Passwords(OneServerCase):
     def test_each_step_issues_one_password_and_accepts_those_of_its_neighbours(self):
         self.restart(NO_KEYS)
@@ -70,7 +88,8 @@ class Passwords(OneServerCase):
             self.assertEqual(passwords.setdefault(issued, owner.session[1]), owner.session[1], keys)
 
             for name in passwords.keys() - accepted:
-                self.assertIsNone(session_secrets.resume(self.connect, (session_id, passwords[name])), (keys, name))
+                with self.assertRaises(rawclient.Refused, msg=(keys, name)):
+                    self.connect(session=(session_id, passwords[name]))
             self.assertEqual(rawclient.OK, owner.call(*operations.sync()).error, keys)
             for name in accepted:
                 self.assertTrue(session_secrets.resume(self.connect, (session_id, passwords[name])), (keys, name))
@@ -154,6 +173,125 @@ class Configuration(OneServerCase):
 @only_aviary
 @needs_kazoo
 @needs_curator
+class DifferingKeys(ToolCase):
+    """A client knows two followers. While the one that gave it its password restarts, it tries the other."""
+
+    has_real_timeouts = True
+
+    def setUp(self):
+        super().setUp()
+        session_secrets.write_secrets(self.folder)
+        self.ensemble = ensembles.Ensemble([AVIARY] * 3)
+        self.addCleanup(self.ensemble.stop)
+        self.ensemble.start()
+        self.odd, self.issuer = self.ensemble[1], self.ensemble[2]
+
+        self.reader = self.ensemble.leader().client(timeout_milliseconds=ensembles.KEPT_MILLISECONDS)
+        self.addCleanup(self.reader.abandon)
+        for path in ("/beacon", "/c", "/c/lock", "/c/log", "/curator", "/curator/lock", "/kazoo", "/kazoo/lock"):
+            self.reader.create(path)
+
+    @contextlib.contextmanager
+    def client(self, language):
+        """Yields the id of its session."""
+        # The C client skips every other address of its list (ZOOKEEPER-2466), so the list has a third, unused one.
+        hosts = f"{self.issuer.hosts},{self.odd.hosts},127.0.0.1:{self.ensemble.ports.next()}"
+        path = f"/{language}/lock"
+        with contextlib.ExitStack() as stack:
+            if language == "c":
+                command = [sys.executable, peers.FOLDER / "witness.py", "c", hosts, "/c", "30"]
+                witness = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+                stack.callback(stack.enter_context(witness).kill)
+            else:
+                kind = "party" if language == "kazoo" else "id"
+                stack.callback(Peer(language, hosts, "join", path, kind, language, "data").stop)
+
+            (owner,) = wait_until(lambda: self.owners(path), 60, f"that {language} has its node")
+            yield session_secrets.session_text(owner)
+
+    def owners(self, path):
+        return {node["ephemeralOwner"] for node in isolated.read_tree(self.reader, path).values()} - {0}
+
+    def assert_sessions_survive(self, issuing, odd):
+        session_secrets.configure(self.odd, *odd.settings(self.folder))
+        session_secrets.configure(self.issuer, *issuing.settings(self.folder))
+        self.ensemble.replace(self.issuer, AVIARY)
+
+        # The log names only the first few refused sessions, so each client needs a start of its own.
+        for language in ("curator", "kazoo", "c"):
+            self.odd.terminate()
+            with self.client(language) as session:
+                self.odd.spawn()
+                self.ensemble.wait_until_in_step(quiet=False)
+                self.restart_issuer(session, language)
+
+    def restart_issuer(self, session, language):
+        self.issuer.terminate()
+        wait_until(lambda: f"Incorrect password for session {session}" in self.odd.log_text(), 60,
+                   f"that {language} has tried the member with other keys")
+        self.issuer.spawn()
+        wait_until(lambda: session in self.issuer.try_words("cons"), 60, f"that {language} has resumed its session")
+
+    def test_a_member_without_keys_expires_no_session(self):
+        self.assert_sessions_survive(Keys("require"), odd=NO_KEYS)
+
+    def test_a_member_with_another_secret_expires_no_session(self):
+        self.assert_sessions_survive(Keys("require"), odd=Keys("require", "b"))
+
+    def test_a_member_two_steps_ahead_expires_no_session(self):
+        self.assert_sessions_survive(Keys("accept"), odd=Keys("require"))
+
+
+class Newcomers(DeploymentCase):
+    """Two members with a secret and `acl.inherit`, which give `conf` only to an administrator."""
+
+    COMMON = ("reconfigEnabled=true", "4lw.commands.whitelist=srvr")
+    INHERIT = "acl.inherit=/"
+
+    def setUp(self):
+        super().setUp()
+        session_secrets.write_secrets(self.folder)
+        *self.members, self.newcomer = self.hosts
+        for host in self.members:
+            host.configure(self.members, *self.COMMON, *self.settings(Keys("require"), self.INHERIT))
+        self.start(*self.members)
+
+    def settings(self, keys, *more):
+        return [harness.SUPER_DIGEST, *keys.settings(self.folder), *more]
+
+    def restart_newcomer(self, settings):
+        if self.newcomer.process:
+            self.newcomer.kill()
+        self.newcomer.configure(self.hosts, *self.COMMON, *settings)
+        self.newcomer.spawn()
+
+    def change(self, status, *words):
+        line = self.newcomer.line.removeprefix("server.")
+        run = subprocess.run([tools.binary(), "ensemble", *words, line, "--server", self.members[0].hosts, *SUPER],
+                             capture_output=True, text=True, timeout=WAIT_SECONDS, check=False)
+        self.assertEqual(status, run.returncode, run.stdout + run.stderr)
+        return run.stdout + run.stderr
+
+    def test_a_newcomer_with_other_keys_is_refused(self):
+        for settings, named in ((self.settings(NO_KEYS, self.INHERIT), "sessionSecret"),
+                                (self.settings(Keys("require", "b"), self.INHERIT), "sessionSecret"),
+                                (self.settings(Keys("require")), "acl.inherit")):
+            self.restart_newcomer(settings)
+            self.assertIn(named, self.change(1, "add"))
+            self.assertIn(named, self.change(1, "replace", "2"))
+
+    def test_a_newcomer_one_step_apart_is_admitted(self):
+        self.restart_newcomer(self.settings(Keys("issue"), self.INHERIT))
+        self.assertNotIn("sessionSecret", self.change(0, "add"))
+
+    def test_a_newcomer_that_does_not_show_its_keys_is_admitted_with_a_note(self):
+        self.restart_newcomer([])
+        self.assertIn("assumed to have the members' sessionSecret", self.change(0, "add", "--dry-run"))
+
+
+@only_aviary
+@needs_kazoo
+@needs_curator
 @needs_apache_39
 @unittest.skipUnless(PEER.exists(), "not built: Scripts/build --product RecipePeer")
 class RollingRestarts(ToolCase):
@@ -217,7 +355,7 @@ class RollingRestarts(ToolCase):
             self.fail(f"the owners of {absent()} did not reconnect")
         self.assertEqual(self.held, self.ephemerals())
 
-    def test_clients_keep_their_sessions_through_every_step_and_back_to_apache(self):
+    def test_clients_keep_their_sessions_through_every_step_and_a_move_to_apache_and_back(self):
         for number, (step, keys) in enumerate(session_secrets.ROUND_TRIP.items()):
             # An operator waits for maxSessionTimeout between two steps, by when every client has reconnected.
             for member in self.ensemble.members:
@@ -234,7 +372,7 @@ class RollingRestarts(ToolCase):
 
         if EARLIER:
             ensembles.COMMANDS["earlier"] = f"{shlex.quote(os.path.abspath(EARLIER))} server {{cfg}}"
-        for kind in ("earlier", APACHE_39) if EARLIER else (APACHE_39,):
+        for kind in ("earlier", APACHE_39, AVIARY) if EARLIER else (APACHE_39, AVIARY):
             for member in self.ensemble.members:
                 print(f"{kind}: member {member.identity}")
                 session_secrets.configure(member)
