@@ -89,7 +89,8 @@ class Init(IsolatedCase):
 
     def test_each_client_is_given_its_chroot_and_told_what_protects_it(self):
         for name, options, is_isolated in (("new", (), True), ("old", isolated.ONLY_A_CLOSED_ROOT, False)):
-            self.assertIn("connect string: localhost:2281/app\n", self.ends(0, "init", name, "--clients", "app", *options))
+            printed = self.ends(0, "init", name, "--clients", "app", *options)
+            self.assertIn("connect string: localhost:2281/app\n", printed)
             (later,) = self.value("init", name, "--clients", "jobs", "--offline")["clients"]
             self.assertEqual("localhost:2281/jobs", later["connect"])
 
@@ -118,8 +119,9 @@ class Init(IsolatedCase):
     def test_the_log_has_the_command_that_gives_a_refused_top_level_node_to_its_client(self):
         self.start(count=1)
         app, log = self.connect("app"), self.members[0].log_text
-        # Only the last of these has a command: the others exist, cannot be created for a client, or are unsafe to paste.
-        for path, flags in (("/jobs", 0), ("/lock-", rawclient.SEQUENCE), ("/it's", 0), ("/jobs/below", 0), ("/solr", 0)):
+        # A node gets no command if it exists, is sequential, or has a name that is unsafe to paste.
+        for path in ("/jobs", "/lock-", "/it's", "/jobs/below", "/solr"):
+            flags = rawclient.SEQUENCE if path == "/lock-" else 0
             self.assertEqual(rawclient.NO_AUTH, app.create(path, flags=flags).error)
 
         (command,) = harness.wait_until(lambda: re.findall(r"aviary shell (create .*cdrwa')", log()), 30, "the command")
