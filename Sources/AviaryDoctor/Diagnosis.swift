@@ -12,17 +12,23 @@ package struct Diagnosis: Sendable {
     /// Checks that did not run in full, grouped by the remedy that would let them run.
     package let skipped: [(remedy: String, checks: [String])]
 
-    package init(_ facts: EnsembleFacts, _ checks: [DoctorCheck]) {
+    /// - Parameter areNamed: whether the user asked for these checks by name.
+    package init(_ facts: EnsembleFacts, _ checks: [DoctorCheck], areNamed: Bool = false) {
         self.facts = facts
         var findings: [Finding] = []
         var skipped: [String: [String]] = [:]
         var silentCount = 0
         for check in checks {
             let outcome = check.outcome(facts)
+            if areNamed, let remedy = outcome.remedyIfNamed {
+                skipped[remedy, default: []].append(check.name)
+                continue
+            }
+
             findings += outcome.findings.map { $0.statingAssumptions(about: facts.members) }
             if let remedy = outcome.remedy {
                 skipped[remedy, default: []].append(check.name)
-            } else if outcome.findings.isEmpty {
+            } else if outcome.findings.isEmpty, outcome.remedyIfNamed == nil {
                 silentCount += 1
             }
         }

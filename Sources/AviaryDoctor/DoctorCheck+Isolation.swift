@@ -2,9 +2,9 @@ import AviaryCore
 import AviaryText
 package import AviaryWire
 
-/// Checks of `acl.inherit` and `sessionSecret.*`. They find nothing unless a member has those keys.
+/// Checks of `acl.inherit`, `enforceQuota` and `sessionSecret.*`. They find nothing unless a member has those keys.
 extension DoctorCheck {
-    static let isolation = [sessionSecrets, inheritance, openNodes]
+    static let isolation = [sessionSecrets, inheritance, quotaEnforcement, openNodes]
 
     private typealias Found = (Finding.Urgency, problem: String, advice: String)
 
@@ -50,13 +50,14 @@ extension DoctorCheck {
         return "\(secret) and sessionSecret.step=issue\(release)"
     }
 
-    /// Healthy by itself, but the operator must not take the next step yet.
+    /// Healthy by itself, but the operator must not take the next step yet. A repaired member looks the
+    /// same as the first member of a step, so the advice must not say which keys are right.
     private static func unfinishedStep(of members: [MemberPasswords]) -> Found? {
         if Set(members.map(\.keys)).count == 1 { return nil }
         let list = members.map { "\($0.name) has \($0.keys)" }.joined(separator: "; ")
         return (
             .remark, "A step of the session secret is not finished: \(list).",
-            "Restart the remaining members with the same keys, and wait for maxSessionTimeout, before the next step."
+            "If you are repairing a member, leave the others as they are: wait for maxSessionTimeout, and then give it their keys. If you are taking a step of tenants.md on all members, restart those that have not taken it, and wait for maxSessionTimeout before the next."
         )
     }
 
@@ -97,18 +98,55 @@ extension DoctorCheck {
             })
     }
 
-    /// An owner may open a node on purpose, so this never affects the exit status.
+    /// As with `acl.inherit`, only the leader's key has an effect.
+    private static let quotaEnforcement = DoctorCheck("quota-enforcement", comparesMembers: true) {
+        facts in
+        let known = facts.members.filter { $0.now.settings != nil }
+        if known.isEmpty { return .lacking("conf") }
+
+        let unknown = known.filter { $0.now.enforcesQuotas == nil }
+        let names = unknown.map(\.name).joined(separator: ", ")
+        let remedy =
+            "compare enforceQuota in the members' zoo.cfg, since conf does not show it on \(names)"
+        guard known.contains(where: { $0.now.enforcesQuotas == true }) else {
+            return unknown.isEmpty ? .nothing : .inapplicable(remedy: remedy)
+        }
+
+        let found: [Found] = known.filter { $0.now.enforcesQuotas == false }.map { member in
+            (
+                member.now.mode == .leader ? .serious : .soon,
+                "\(member.name) does not enforce hard quotas, as other members do. While it leads, writes beyond them succeed.",
+                "Give it enforceQuota=true, and restart it. To stop enforcing them, remove the key from all members."
+            )
+        }
+        if unknown.isEmpty { return .all(found) }
+
+        let remark = (
+            problem:
+                "Other members enforce hard quotas, but conf does not show whether \(names) would.",
+            advice: "Apache and Aviary 1.1 do not show enforceQuota. Check that it is true there."
+        )
+        if found.isEmpty { return .inapplicable(remedy: remedy, remark: remark) }
+        return .all(found + [(.remark, remark.problem, remark.advice)])
+    }
+
+    /// An owner may open a node on purpose, so open nodes never affect the exit status.
     private static let openNodes = DoctorCheck("open-nodes") { facts in
         if facts.members.allSatisfy({ $0.now.settings == nil }) { return .lacking("conf") }
-        if facts.members.allSatisfy(\.now.inheritedPaths.isEmpty) { return .nothing }
+        if facts.members.allSatisfy(\.now.inheritedPaths.isEmpty) {
+            return .inapplicable(
+                remedy:
+                    "set acl.inherit=/ on all members, as tenants.md describes; until then, new nodes are open by default"
+            )
+        }
 
         guard let open = facts.openNodes else {
-            return .all([
-                (
-                    .remark, "Nodes that are open to every client were not looked for.",
+            return .inapplicable(
+                remedy: "log in as an administrator, while a member serves",
+                remark: (
+                    "Nodes that are open to every client were not looked for.",
                     "To list them, run aviary doctor as an administrator, while a member serves."
-                )
-            ])
+                ))
         }
 
         var found: [Found] = open.missing.map {
@@ -134,6 +172,9 @@ extension DoctorCheck {
 }
 
 extension MemberSample {
+    /// The value of `enforceQuota`; nil if `conf` does not show it, as on Apache's servers.
+    var enforcesQuotas: Bool? { settings?["enforceQuota"].flatMap { Bool($0) } }
+
     /// The paths of `acl.inherit`.
     package var inheritedPaths: [Path] {
         (settings?["acl.inherit"] ?? "").split(separator: ",").map { Path($0) }

@@ -48,6 +48,8 @@ package struct DoctorCheck: Sendable {
         package var findings: [Finding] = []
         /// How to get the facts that are missing for some or all members; nil if the check ran in full.
         package var remedy: String?
+        /// The `remedy` of a check that could not look, but that a healthy site need not run.
+        var remedyIfNamed: String?
     }
 
     package let name: String
@@ -61,6 +63,9 @@ package struct DoctorCheck: Sendable {
         case missing(String)
         /// The four letter words that the check needs.
         case words([String])
+        /// The check could not look. It counts as skipped only if it was asked for by name; otherwise
+        /// the remark, if any, is reported.
+        case inapplicable(remedy: String, remark: (problem: String, advice: String)? = nil)
 
         static let nothing = Result.all([])
         static func lacking(_ words: String...) -> Result { .words(words) }
@@ -86,6 +91,13 @@ package struct DoctorCheck: Sendable {
                 Finding(urgency: $0.0, check: name, problem: $0.problem, advice: $0.advice)
             }
         case .missing(let remedy): outcome.remedy = remedy
+        case .inapplicable(let remedy, let remark):
+            outcome.remedyIfNamed = remedy
+            if let (problem, advice) = remark {
+                outcome.findings = [
+                    Finding(urgency: .remark, check: name, problem: problem, advice: advice)
+                ]
+            }
         case .words(let words):
             let word = words.first { !facts.hasAnswer(to: $0) } ?? words[0]
             outcome.remedy = facts.remedy(forMissing: word)

@@ -3,8 +3,8 @@ import AviaryText
 import AviaryWire
 
 extension MemberFacts {
-    /// Applies the checks `session-secrets` and `acl-inheritance` to a server that is about to join. A
-    /// difference among the members themselves is not held against it.
+    /// Applies the checks `session-secrets`, `acl-inheritance` and `quota-enforcement` to a server that is
+    /// about to join. A difference among the members themselves is not held against it.
     ///
     /// - Parameter members: those that will leave come last, so that they lose a tie.
     /// - Returns: how this server differs, as a phrase to follow its name. Nil if it fits, or if its `conf`
@@ -33,6 +33,21 @@ extension MemberFacts {
                     + "the members; give it their acl.inherit"
             }
         }
+
+        guard let enforces = now.enforcesQuotas else { return nil }
+        let theirs = known.compactMap(\.now.enforcesQuotas)
+        if theirs.count(where: { $0 != enforces }) * 2 > theirs.count {
+            return "\(enforces ? "enforces" : "does not enforce") hard quotas, unlike the members; "
+                + "give it enforceQuota=\(!enforces)"
+        }
         return nil
+    }
+
+    /// Whether some of these servers enforce hard quotas, while this one or all the members do not show
+    /// whether they do.
+    package func hasUncomparedQuotas(with members: [MemberFacts]) -> Bool {
+        let theirs = members.compactMap(\.now.enforcesQuotas)
+        guard let enforces = now.enforcesQuotas else { return theirs.contains(true) }
+        return enforces && theirs.isEmpty
     }
 }

@@ -24,10 +24,12 @@ struct Reloader: Sendable {
             return WordReply(error: reason)
         }
         do throws(ConfigurationError) {
-            let (configuration, warnings) = try source.read()
+            let (configuration, fileWarnings) = try source.read()
+            let secrets = checkSecrets(of: server, in: configuration)
+            let warnings = fileWarnings + secrets.warnings
             for warning in warnings { logger.log(warning) }
             applyLogLevel(of: configuration)
-            let ignored = await server.reload(configuration)
+            let ignored = Set(await server.reload(configuration) + secrets.changedKeys).sorted()
             logger.notice(
                 "\(cause): reloaded the tenants, the feed's grants and the log level, as well as administrators and admin.nodeAccess",
                 metadata: [
@@ -48,6 +50,20 @@ struct Reloader: Sendable {
             let result = "the configuration is invalid, so nothing was changed"
             logger.error("\(cause): \(result)", metadata: ["reason": "\(error.description)"])
             return WordReply(error: "\(result): \(error.description)")
+        }
+    }
+
+    /// An unusable secret is only a warning: it must not keep a reload from removing an administrator.
+    private func checkSecrets(of server: Server, in configuration: ServerConfiguration)
+        -> (changedKeys: [String], warnings: [ConfigurationWarning])
+    {
+        do {
+            return (try server.changedSecretKeys(in: configuration), [])
+        } catch {
+            let warning = ConfigurationWarning(
+                adviceOn: "sessionSecret", in: error.file,
+                "has a file that would stop the next start: \(error.description)")
+            return ([], [warning])
         }
     }
 }

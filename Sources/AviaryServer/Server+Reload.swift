@@ -25,4 +25,14 @@ extension Server {
         }
         return monitor.reloadedSettings.withLock { $0.reload(from: configuration) }
     }
+
+    /// Reads the session secrets again, and returns the keys whose secrets differ from those in use.
+    package func changedSecretKeys(in configuration: ServerConfiguration) throws(ConfigurationError)
+        -> [String]
+    {
+        guard let current = try SessionSecrets(configuration),
+            let used = monitor.configuration.secrets
+        else { return [] }
+        return current.keys(changedSince: used)
+    }
 }

@@ -215,6 +215,7 @@ struct `What a member is told` {
                 """
                 clientPortListenBacklog=-1
                 serverId=1
+                enforceQuota=false
                 initLimit=10
                 syncLimit=5
                 electionAlg=3
@@ -236,6 +237,6 @@ struct `What a member is told` {
         #expect(
             ConfigurationText(observer).text(port: 1, observer.ensemble).contains("\npeerType=1\n"))
         let alone = try parseMember(["clientPort=1"]).configuration
-        #expect(ConfigurationText(alone).text(port: 1, nil).hasSuffix("\nserverId=0\n"))
+        #expect(ConfigurationText(alone).text(port: 1, nil).contains("\nserverId=0\n"))
     }
 }

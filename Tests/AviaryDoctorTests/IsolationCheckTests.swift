@@ -148,6 +148,61 @@ struct IsolationCheckTests {
         #expect(found.first?.problem.hasPrefix("zk3:2181 does not inherit ACLs below /b,") == true)
     }
 
+    @Test func `the advice for an unfinished step leaves the others alone after a repair`() {
+        for repaired in ["issue A", "require A B"] {
+            let members = [repaired, "require A", "require A"].map(Self.secrets)
+            let advice = Self.findings("session-secrets", members).first?.advice ?? ""
+            #expect(advice.hasPrefix("If you are repairing a member, leave the others as they are"))
+        }
+    }
+
+    private static func quotas(_ value: Bool?) -> [String: String] {
+        value.map { ["enforceQuota": "\($0)"] } ?? [:]
+    }
+
+    @Test func `only a member that is known not to enforce quotas is blamed`() {
+        func urgencies(_ values: Bool?...) -> [Finding.Urgency] {
+            Self.findings("quota-enforcement", values.map(Self.quotas)).map(\.urgency)
+        }
+        #expect(urgencies(true, true, true) == [])
+        #expect(urgencies(false, false, nil) == [])
+        #expect(urgencies(true, true, false) == [.soon])
+        #expect(urgencies(true, false, nil) == [.serious, .remark])
+        #expect(urgencies(true, nil, nil) == [.remark])
+    }
+
+    @Test func `a newcomer must enforce quotas as most members that show the key do`() {
+        func admits(_ newcomer: Bool?, _ members: Bool?...) -> Bool {
+            Self.admits(Self.quotas(newcomer), to: members.map(Self.quotas))
+        }
+        #expect(!admits(false, true, true, false))
+        #expect(!admits(false, true, nil, nil))
+        #expect(!admits(true, false, false))
+        #expect(admits(true, true, true, false))
+        #expect(admits(nil, true, true))
+        #expect(admits(true, nil, nil))
+    }
+
+    @Test func `quotas that could not be compared are reported if any server enforces them`() {
+        func isUncompared(_ newcomer: Bool?, _ member: Bool?) -> Bool {
+            let servers = Self.facts([newcomer, member].map(Self.quotas)).members
+            return servers[0].hasUncomparedQuotas(with: [servers[1]])
+        }
+        #expect(isUncompared(nil, true) && isUncompared(true, nil))
+        #expect(!isUncompared(true, true) && !isUncompared(nil, nil) && !isUncompared(false, nil))
+    }
+
+    @Test(arguments: ["open-nodes", "quota-enforcement"])
+    func `a check that cannot look is never silent, and is skipped if it was named`(name: String) {
+        let checks = DoctorCheck.all.filter { $0.isNamed(name) }
+        for settings in [[:], ["acl.inherit": "/", "enforceQuota": "true"]] {
+            let facts = Self.facts([settings])
+            #expect(Diagnosis(facts, checks).silentCount == 0)
+            #expect(Diagnosis(facts, checks).skipped.isEmpty)
+            #expect(Diagnosis(facts, checks, areNamed: true).skipped.flatMap(\.checks) == [name])
+        }
+    }
+
     @Test func `a login that may not list open nodes is told so, and nothing is skipped`() {
         let found = Self.findings("open-nodes", [["acl.inherit": "/"]])
         #expect(found.map(\.urgency) == [.remark])

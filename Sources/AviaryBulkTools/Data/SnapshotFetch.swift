@@ -63,7 +63,8 @@ enum SnapshotFetch {
             guard line.hasPrefix(prefix), let zxid = UInt64(line.dropFirst(prefix.count), radix: 16)
             else {
                 throw StorageError(
-                    .failed, "\(server) refused the backup: \(line)\(connection.loginNote)")
+                    .failed,
+                    "\(server) refused the backup: \(line)".adding(loginNote: connection.loginNote))
             }
             return (zxid, Array(bytes[(end + 1)...]))
         }

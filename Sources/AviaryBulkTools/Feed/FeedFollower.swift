@@ -128,7 +128,8 @@ struct FeedFollower {
                     if case .error(let error) = message {
                         let note = error.kind == .forbidden ? connection.loginNote : ""
                         return .refused(
-                            FeedError(error.kind, error.message + note), hasServed: hasServed)
+                            FeedError(error.kind, error.message.adding(loginNote: note)),
+                            hasServed: hasServed)
                     }
                     if !hasServed, message.provesService {
                         hasServed = true

@@ -100,7 +100,9 @@ package struct WordClient: Sendable {
     {
         let (text, note) = try await answer(to: word, query, at: host, silenceLimit: .seconds(10))
         var reply = try? JSONDecoder().decode(WordReply.self, from: Data(text.utf8))
-        if reply?.isDenied == true { reply?.error? += note }
+        if reply?.isDenied == true, let error = reply?.error {
+            reply?.error = error.adding(loginNote: note)
+        }
         return reply
     }
 

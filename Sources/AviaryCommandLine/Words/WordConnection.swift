@@ -112,3 +112,10 @@ package struct WordConnection: Sendable {
         }
     }
 }
+
+extension String {
+    /// This refusal, continued by a connection's `loginNote`, which begins with a semicolon.
+    package func adding(loginNote note: String) -> String {
+        hasSuffix(".") && !note.isEmpty ? String(dropLast()) + note : self + note
+    }
+}

@@ -39,6 +39,12 @@ package struct SessionSecrets: Sendable {
             + (other.map { "sessionSecret.otherFingerprint=\(Self.fingerprint(of: $0))\n" } ?? "")
     }
 
+    /// The keys whose files hold another secret than in `earlier`.
+    package func keys(changedSince earlier: SessionSecrets) -> [String] {
+        (secret == earlier.secret ? [] : [SessionSecretKeys.fileKey])
+            + (other == earlier.other ? [] : [SessionSecretKeys.otherFileKey])
+    }
+
     /// The start of the HMAC-SHA-256 of the id's eight bytes. Members of all releases must agree on it.
     private static func derivation(with secret: Secret<[UInt8]>) -> SessionPasswords.Derivation {
         { id in

@@ -23,7 +23,7 @@ extension Logger {
         }
         metadata["command"] = "\(command)"
         warning(
-            "a client may not create a top-level node; give it its subtree as a chroot, or, if it should own this node, run the command as the superuser",
+            "a client may not create a top-level node; give it its subtree as a chroot, or, if it should own this node, run the command as the superuser, adding --server and either --client-dir or --auth before the word create",
             metadata: metadata)
     }
 }

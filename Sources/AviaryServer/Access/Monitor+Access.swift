@@ -76,7 +76,8 @@ extension Monitor {
         guard let arrival = caller.arrival else { return nil }
         let remedy =
             "To see nodes here, log in as an administrator. Set admin.nodeAccess=open only if "
-            + "everybody who reaches this port may use the tree."
+            + "everybody who reaches this port may use the tree. Before that, set admin.hostNames "
+            + "and restart, or other web sites could use the tree through a browser."
         switch reloadedSettings.withLock({ $0.admin.nodeAccess }) {
         case .open: return nil
         case .closed:

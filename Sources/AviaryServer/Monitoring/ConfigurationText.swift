@@ -8,8 +8,11 @@ import Zab
 package struct ConfigurationText: Sendable {
     package let configuration: ServerConfiguration
     private let sides: [(side: TLSSide, context: TLSContext)]
-    /// The lines of `conf` about the keys that keep applications apart; empty without them.
+    /// The lines of `conf` about the keys that keep applications apart. `enforceQuota` is there even if
+    /// false, because the doctor must tell that from a server that does not show it.
     private let isolation: String
+    /// The session secrets as they were read at the start.
+    let secrets: SessionSecrets?
 
     private var tls: [TLSContext] { sides.map(\.context) }
 
@@ -20,7 +23,10 @@ package struct ConfigurationText: Sendable {
     ) {
         self.configuration = configuration
         let inherited = configuration.core.aclInheritance.text
-        isolation = (inherited.isEmpty ? "" : "acl.inherit=\(inherited)\n") + (secrets?.text ?? "")
+        self.secrets = secrets
+        isolation =
+            "enforceQuota=\(configuration.core.enforceQuota)\n"
+            + (inherited.isEmpty ? "" : "acl.inherit=\(inherited)\n") + (secrets?.text ?? "")
         sides = zip([TLSSide.clients, .members], tls).compactMap { side, context in
             context.map { (side, $0) }
         }

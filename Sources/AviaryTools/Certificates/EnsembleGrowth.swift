@@ -57,7 +57,9 @@ struct EnsembleGrowth {
         let names = try ServerNames(hosts, after: present.map(\.server))
         guard !names.servers.isEmpty else {
             throw UsageError(
-                "\(ensemble.path) has these servers already, and is not changed; for new certificates run: "
+                "\(ensemble.path) has these servers already, and is not changed; to add a server on the "
+                    + "same host, name that host once for each server that it has, and once more; for new "
+                    + "certificates run: "
                     + "aviary certificates renew \(Words.forShell(ensemble.path)) NAME")
         }
         guard let model = active.first, model.isMember else {

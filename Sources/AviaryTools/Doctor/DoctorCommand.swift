@@ -87,7 +87,7 @@ package struct DoctorCommand: AsyncParsableCommand {
             throw ToolExit.unusable(
                 "no server answers" + (mayNeedTLS ? "; a TLS port needs --ca and --cert" : ""))
         }
-        let diagnosis = Diagnosis(facts, checks)
+        let diagnosis = Diagnosis(facts, checks, areNamed: only != nil)
         let output = Output()
         if json {
             diagnosis.writeJSON(to: output, withRemarks: only != nil)
@@ -112,7 +112,7 @@ extension Diagnosis {
             output.line("\(mark)\(padding)\(finding.problem)")
             output.line("         \(finding.advice)")
         }
-        output.line("\(Words.count(silentCount, "check")) found nothing.")
+        if silentCount > 0 { output.line("\(Words.count(silentCount, "check")) found nothing.") }
         for (remedy, checks) in skipped {
             output.line("Skipped \(Words.count(checks.count, "check")): \(remedy).")
         }

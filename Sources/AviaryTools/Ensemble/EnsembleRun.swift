@@ -225,8 +225,8 @@ struct EnsembleRun: Sendable {
         return assumptions + (try checkIsolation(of: id, among: facts))
     }
 
-    /// Compares a new member's `sessionSecret.*` and `acl.inherit` with those of the members. Its files may
-    /// come from a folder that has missed later changes.
+    /// Compares a new member's `sessionSecret.*`, `acl.inherit` and `enforceQuota` with those of the members.
+    /// Its files may come from a folder that has missed later changes.
     ///
     /// - Returns: what was assumed about the server.
     private func checkIsolation(of id: ServerID, among servers: [MemberFacts]) throws -> [String] {
@@ -239,7 +239,7 @@ struct EnsembleRun: Sendable {
 
         guard let newcomer = known.first(where: { $0.id == id }), !members.isEmpty else {
             return [
-                "server \(id) is assumed to have the members' sessionSecret and acl.inherit keys, because "
+                "server \(id) is assumed to have the members' sessionSecret, acl.inherit and enforceQuota keys, because "
                     + "conf could not be read; run `aviary doctor` afterwards"
             ]
         }
@@ -247,7 +247,12 @@ struct EnsembleRun: Sendable {
             throw EnsembleRefusal(reason: "server \(id) \(difference), and restart it")
                 .stating(([newcomer] + members).compactMap(\.assumption))
         }
-        return []
+
+        guard newcomer.hasUncomparedQuotas(with: members) else { return [] }
+        return [
+            "server \(id) is assumed to have the members' enforceQuota, which Apache and Aviary 1.1 do not "
+                + "show; compare their zoo.cfg"
+        ]
     }
 
     /// Checks the client address in a new member's `server.N` line. That address overrides

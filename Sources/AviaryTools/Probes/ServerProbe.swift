@@ -179,7 +179,7 @@ struct ServerProbe: Sendable {
                 let reason =
                     answer.split(separator: "\n").dropFirst().first
                     ?? "log in as an administrator, or add load to its 4lw.commands.whitelist"
-                return .problem("refuses; \(reason.prefix(1000))\(note)")
+                return .problem("refuses; \(reason.prefix(1000))".adding(loginNote: note))
             }
             if answer.last == "\n" {
                 return .problem("answers: \(answer.prefix(200).prefix { $0 != "\n" })")

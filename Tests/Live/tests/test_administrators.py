@@ -326,6 +326,7 @@ class GuardedSites(OpenSiteCase):
         for command in ("dump", "wchc", "wchp"):
             self.assertIn("/vault/", self.ask(self.visitor(), f"GET /commands/{command}")[1])
         self.assertNotIn("nodeAccess", self.server.log_text())
+        self.assertIn("set admin.hostNames and restart", self.ask(self.visitor(), "GET /api/node")[1])
         self.reload("admin.nodeAccess=open")
         self.assert_admitted(self.visitor())
 

@@ -126,9 +126,18 @@ class Init(IsolatedCase):
 
         (command,) = harness.wait_until(lambda: re.findall(r"aviary shell (create .*cdrwa')", log()), 30, "the command")
         self.assertEqual(4, log().count("may not create a top-level node"))
+        self.assertIn("--client-dir or --auth before the word create", log())
         self.shell(*shlex.split(command))
         self.assertEqual(rawclient.OK, app.create("/solr/live").error)
         self.assertEqual(rawclient.NO_AUTH, self.connect("jobs").call(*operations.get("/solr/live")).error)
+
+    def test_a_host_that_has_a_server_gets_another_as_the_refusal_says(self):
+        self.ends(0, "init", "local", "--servers", "localhost,localhost,localhost")
+        run = self.run_tool("init", "local", "--servers", "localhost", "--offline")
+        self.assertEqual(2, run.returncode)
+        self.assertIn("once for each server that it has, and once more", run.stderr)
+        self.ends(0, "init", "local", "--servers", ",".join(["localhost"] * 4), "--offline")
+        self.assertTrue((self.folder / "local/localhost-4/zoo.cfg").exists())
 
     def test_an_added_server_gets_both_secrets_during_a_replacement(self):
         other = "sessionSecret.otherFile=next-secret"
@@ -205,6 +214,20 @@ class IsolatedSite(IsolatedCase):
         self.assertEqual((0, ["/app/opened"]), (run.returncode, re.findall(r"warning: (\S+) is opened", run.stderr)))
         owner = isolated.owned_by("app")
         self.assertEqual({"/app": owner, "/app/kept": owner, "/app/opened": ANYONE}, isolated.acls(app, "/app"))
+
+    def test_a_reload_reports_a_secret_that_has_changed_or_is_unusable(self):
+        self.start(count=1)
+        file = self.members[0].directory / "session-secret"
+        for secret, result in ((file.read_text() + "\n", r"reloaded\n$"),
+                               (SECRETS["b"], r"need a restart: sessionSecret.file\n"),
+                               ("short", r"reloaded\n.*warning: .*would stop the next start")):
+            file.write_text(secret)
+            self.assertRegex(self.ends(0, "reload", *self.login()), result)
+
+    def test_a_refusal_runs_on_into_the_origin_of_the_login(self):
+        self.start(count=1)
+        run = self.run_tool("reload", *self.login("app"), "--auth", "digest:super:wrong")
+        self.assertIn("in ACLs; the login is from --auth", run.stderr)
 
     def test_the_console_examines_the_other_members_in_full(self):
         self.start()
@@ -352,10 +375,22 @@ class Doctor(ToolCase):
         named = re.findall(r"/(?:app/|out)[\w/]+", line["problem"])
         self.assertCountEqual(["/app/closed/readable", "/app/news", "/outside"], named)
         self.assertIn("acl.inherit=/ ", json.dumps(line))
-        self.assertIn("/app/news", self.examine(0, "open-nodes"))
+        printed = self.examine(0, "open-nodes")
+        self.assertIn("/app/news", printed)
+        self.assertNotIn("found nothing", printed)
 
         for login in ((), ("--auth", "digest:owner:pw")):
-            self.assertNotIn("/app/", self.examine(0, "open-nodes", login=login))
+            self.assertNotIn("/app/", self.examine(3, "open-nodes", login=login))
+
+    def test_open_nodes_is_skipped_without_inheritance(self):
+        self.assertNotIn("found nothing", self.examine(3, "open-nodes"))
+        (line,) = map(json.loads, self.examine(3, "open-nodes", "--json").splitlines())
+        self.assertEqual(("open-nodes", "unknown"), (line["check"], line["severity"]))
+
+    def test_members_must_all_enforce_quotas_or_none(self):
+        self.assert_verdict(0, "quota-enforcement")
+        self.restart([], ["enforceQuota=true"])
+        self.assert_verdict(1, "quota-enforcement")
 
 
 @only_aviary

@@ -346,6 +346,23 @@ class RecordingsOf100(RecordingsOf100Rc1):
 class RecordingsOf110(RecordingsOf100):
     release = RELEASES / "1-1-0"
 
+    def test_a_directory_keeps_its_settings_when_a_server_and_a_client_are_added(self):
+        def settings(server):
+            lines = (orders / server / "zoo.cfg").read_text().splitlines()
+            return dict(line.split("=", 1) for line in lines if line and not line.startswith("#"))
+
+        self.copy("init")
+        orders = self.folder / "orders"
+        before = {file: file.read_bytes() for file in orders.glob("*/zoo.cfg")}
+        aviary("init", orders, "--servers", ",".join(["localhost"] * 4), "--clients", "reports", "--offline")
+        self.assertEqual(before, {file: file.read_bytes() for file in before})
+
+        old, new = settings("localhost"), settings("localhost-4")
+        changed = {key for key in old.keys() | new.keys() if old.get(key) != new.get(key)}
+        self.assertEqual({"clientPort", "secureClientPort", "admin.serverPort", "server.4", "joinOnly"}, changed)
+        self.assertEqual([], list(orders.rglob("session-secret")))
+        self.assertIn("are open to every", (orders / "clients/reports/README.md").read_text())
+
 
 @only_aviary
 @control_plane.needs_kubernetes

@@ -245,7 +245,7 @@ class DifferingKeys(ToolCase):
 class Newcomers(DeploymentCase):
     """Two members with a secret and `acl.inherit`, which give `conf` only to an administrator."""
 
-    COMMON = ("reconfigEnabled=true", "4lw.commands.whitelist=srvr")
+    COMMON = ("reconfigEnabled=true", "4lw.commands.whitelist=srvr", "enforceQuota=true")
     INHERIT = "acl.inherit=/"
 
     def setUp(self):
@@ -275,7 +275,8 @@ class Newcomers(DeploymentCase):
     def test_a_newcomer_with_other_keys_is_refused(self):
         for settings, named in ((self.settings(NO_KEYS, self.INHERIT), "sessionSecret"),
                                 (self.settings(Keys("require", "b"), self.INHERIT), "sessionSecret"),
-                                (self.settings(Keys("require")), "acl.inherit")):
+                                (self.settings(Keys("require")), "acl.inherit"),
+                                (self.settings(Keys("require"), self.INHERIT, "enforceQuota=false"), "hard quotas")):
             self.restart_newcomer(settings)
             self.assertIn(named, self.change(1, "add"))
             self.assertIn(named, self.change(1, "replace", "2"))
