@@ -84,7 +84,7 @@ package struct ServerSettings: Hashable, Sendable {
     /// power of two.
     package var outboxPieceBytes = 60 << 10
     /// How long a client may leave its replies unread, or a large frame unfinished, before it is
-    /// disconnected. This applies only if the buffers are congested, or its connection is closing anyway.
+    /// disconnected. This applies only if others need its buffers, or its connection is closing anyway.
     package var stallMilliseconds: Int64 = 5000
     /// Maximum entries in one ACL; a longer one is invalid.
     package var maximumACLEntries = 1024

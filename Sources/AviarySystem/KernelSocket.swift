@@ -37,14 +37,33 @@ package struct KernelSocket: Sendable {
         set(CInt(IPPROTO_TCP), TCP_NOTSENT_LOWAT, to: byteCount)
     }
 
-    /// Stops or resumes the growth of the receive buffer. Shrinking it instead would drop data that the
-    /// peer was already invited to send, and leave it in a retransmission backoff.
+    /// On a listener, gives the sockets that it accepts a receive buffer of this size. Shrinking them
+    /// later would drop data that the peer was already invited to send.
+    package func limitAcceptedInput(to byteCount: Int) {
+        // A listener whose buffer stays locked turns window scaling off, and old kernels cannot unlock it.
+        guard set(SOL_SOCKET, Self.bufferLock, to: 0) else { return }
+        set(SOL_SOCKET, SO_RCVBUF, to: byteCount / 2)
+        set(SOL_SOCKET, Self.bufferLock, to: 0)
+    }
+
+    /// Sets the size of the receive buffer, and stops its growth.
+    package func resizeInput(to byteCount: Int) {
+        guard set(SOL_SOCKET, Self.bufferLock, to: Self.receiveBufferLock) else { return }
+        // The kernel doubles the size, and does not always adjust the largest window to it.
+        set(SOL_SOCKET, SO_RCVBUF, to: byteCount / 2)
+        set(CInt(IPPROTO_TCP), TCP_WINDOW_CLAMP, to: byteCount)
+    }
+
+    /// Stops or resumes the growth of the receive buffer.
     package func setInput(isFrozen: Bool) {
         set(SOL_SOCKET, Self.bufferLock, to: isFrozen ? Self.receiveBufferLock : 0)
     }
 
-    private func set(_ level: CInt, _ name: CInt, to value: Int) {
+    /// - Returns: whether the kernel has the option.
+    @discardableResult
+    private func set(_ level: CInt, _ name: CInt, to value: Int) -> Bool {
         var value = CInt(clamping: value)
-        unsafe setsockopt(descriptor, level, name, &value, socklen_t(MemoryLayout<CInt>.size))
+        let length = socklen_t(MemoryLayout<CInt>.size)
+        return unsafe setsockopt(descriptor, level, name, &value, length) == 0
     }
 }

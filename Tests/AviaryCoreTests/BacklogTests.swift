@@ -13,7 +13,7 @@ struct BacklogTests {
         ($0.outboxPieceBytes, $0.stallMilliseconds) = (5000, 2000)
     }
     private let value = String(repeating: "x", count: 10_000)
-    /// Larger than any connection's share.
+    /// Larger than a connection's floor.
     private let largeValue = String(repeating: "x", count: 60_000)
 
     /// The node grows, so the reads are admitted as small ones.
@@ -133,9 +133,15 @@ struct BacklogTests {
         }
         harness.persist()
         #expect(harness.core.bufferedBytes < 400_000)
-        for client in clients {
-            #expect(client.replies().map(\.error) == [0, 0] && !client.isClosed)
+
+        // The newest and the oldest take turns, each once an earlier client has read its reply.
+        var errors = [[Int32]](repeating: [], count: clients.count)
+        for _ in clients {
+            for (index, client) in clients.enumerated() {
+                errors[index] += client.replies().map(\.error)
+            }
         }
+        #expect(errors.allSatisfy { $0 == [0, 0] } && !clients.contains(where: \.isClosed))
     }
 
     @Test func `a large write does not wait for the unread replies of others`() {
@@ -175,15 +181,24 @@ struct BacklogTests {
         #expect(large.isListed && large.replies().map(\.text) == [largeValue])
     }
 
-    @Test func `a client takes at most half the free read-ahead budget, and frees it on close`() {
-        let (greedy, other) = (harness.client(), harness.client())
-        for (client, count) in [(greedy, 100_000), (other, 50_000)] {
+    @Test func `a client reads ahead no more than it leaves for others, and frees it on close`() {
+        let (greedy, other, last) = (harness.client(), harness.client(), harness.client())
+        let taken = [greedy, other, last].map { client in
             client.report(unsent: 1)
-            client.send(ByteBuffer(repeating: 0, count: InputQueue.chunkBytes + count))
-            #expect(!harness.core.takeOutbox(of: client.id, at: harness.now).wantsInput)
+            var byteCount = 0
+            while case let limit = client.readLimit, limit > 0 {
+                var bytes = ByteBuffer(repeating: 0, count: limit)
+                harness.core.receive(
+                    &bytes, on: client.id, takesTurn: false, at: harness.now, into: &harness.effects
+                )
+                _ = harness.core.takeOutbox(of: client.id, at: harness.now)
+                byteCount += limit
+            }
+            return byteCount - BufferFloor.inputBytes
         }
+        #expect((80_000...100_000).contains(taken[0]) && (40_000...60_000).contains(taken[1]))
         greedy.disconnect()
-        #expect(other.wantsInput)
+        #expect(last.wantsInput)
     }
 
     @Test func `frames that were read ahead do not renew a session again`() {

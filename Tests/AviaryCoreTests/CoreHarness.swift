@@ -269,7 +269,8 @@ final class TestClient {
     func ping() { send(frame(.ping, xid: SpecialXid.ping)) }
 
     var pause: ConnectionFlow.Pause? { harness.core.connections[id.slot].flow.pause }
-    var wantsInput: Bool { harness.core.connections.wantsInput(id.slot) }
+    var readLimit: Int { harness.core.connections.readLimit(of: id.slot) }
+    var wantsInput: Bool { readLimit > 0 }
     var isListed: Bool { harness.core.isListed(id) }
 
     func disconnect() { harness.disconnect(id) }

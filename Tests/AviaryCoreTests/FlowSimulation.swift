@@ -233,7 +233,7 @@ final class FlowSimulation {
         let ceiling = harness.core.memoryBudget.ceilingBytes(
             treeBytes: harness.core.tree.memoryBytes)
         if bytes > ceiling { throw .overBudget(bytes: bytes) }
-        if harness.core.connections.isCongested { cases.insert(.pressure) }
+        if harness.core.connections.isFull { cases.insert(.pressure) }
         if !harness.core.connections.throttle.waiters.isEmpty { cases.insert(.throttled) }
         // A burst of one second, and what each connection gets even above the rate.
         let limited = clients.filter { $0.tenants.contains(Self.limited) }

@@ -32,89 +32,6 @@ struct ShareTests {
         #expect(clients.map { $0.replies().isEmpty && $0.isClosed } == [false, false, false, true])
     }
 
-    /// A client with a large write, of which it sends only as much as the server reads.
-    private final class Sender {
-        let client: TestClient
-        private var rest: ByteBuffer
-        private(set) var errors: [Int32] = []
-
-        init(_ harness: CoreHarness, _ value: String) {
-            client = harness.client(timeout: 40_000)
-            rest = client.frame(.setData, xid: 1) { $0.writeSet("/", value) }
-        }
-
-        func send(leaving count: Int = 0) {
-            while true {
-                errors += client.replies().filter { $0.xid == 1 }.map(\.error)
-                guard client.wantsInput, rest.readableBytes > count else { return }
-                client.send(
-                    rest.readSlice(length: min(50_000, rest.readableBytes - count)) ?? ByteBuffer())
-            }
-        }
-    }
-
-    private func halfSenders() -> (CoreHarness, [Sender]) {
-        let harness = CoreHarness { $0.maximumBufferBytes = 24 << 20 }
-        let senders = (0..<50).map { _ in Sender(harness, value) }
-        for sender in senders { sender.send(leaving: 300_000) }
-        return (harness, senders)
-    }
-
-    @Test func `large frames that do not fit at once are slowed down, and all are answered`() {
-        let (harness, senders) = halfSenders()
-        #expect((18 << 20..<24 << 20).contains(harness.core.bufferedBytes))
-        #expect(senders.last?.client.pause == .memory)
-        harness.core.checkInvariants()
-        for _ in senders { for sender in senders.reversed() { sender.send() } }
-        #expect(senders.allSatisfy { $0.errors == [0] } && harness.core.bufferedBytes == 0)
-    }
-
-    @Test func `large frames stay within the budget while the disk is stalled`() {
-        let (harness, senders) = halfSenders()
-        harness.persistsAtOnce = false
-        for _ in 0..<30 {
-            for sender in senders { sender.send() }
-            harness.advance(milliseconds: 250)
-        }
-        #expect(
-            harness.core.bufferedBytes < 30 << 20 && senders.contains { $0.client.pause == .memory }
-        )
-    }
-
-    @Test func `a large write passes clients that have sent half a frame`() {
-        let (harness, senders) = halfSenders()
-        let writer = Sender(harness, value)
-        writer.send()
-        harness.advance(milliseconds: 250)
-        writer.send()
-        #expect(writer.errors == [0] && harness.core.statistics.backlogsDropped == 0)
-        harness.advance(milliseconds: 5000)
-        #expect(senders[0].client.replies().isEmpty && senders[0].client.isClosed)
-        harness.core.checkInvariants()
-    }
-
-    @Test(arguments: [0, 25])
-    func `a large write waits for one stall limit behind many stalled senders`(trickle: Int) {
-        let harness = CoreHarness { $0.maximumBufferBytes = 24 << 20 }
-        let senders = (0..<100).map { _ in Sender(harness, value) }
-        let writer = Sender(harness, value)
-        for step in 0..<24 {
-            for sender in senders where !sender.client.isClosed {
-                sender.send(leaving: 400_000 - step * trickle)
-            }
-            if step >= 8 { writer.send() }
-            harness.advance(milliseconds: 250)
-        }
-        #expect(writer.errors == [0])
-        harness.core.checkInvariants()
-    }
-
-    @Test func `the length of a frame alone takes no memory`() {
-        let harness = CoreHarness()
-        harness.client().send(ByteBuffer(integer: Int32(1_000_000)))
-        #expect(harness.core.bufferedBytes == 4)
-    }
-
     @Test(arguments: [1, 5000])
     func `connections share the write window, even if one is always scheduled first`(bytes: Int) {
         let harness = CoreHarness {
@@ -158,7 +75,7 @@ struct ShareTests {
                 stream.readSlice(length: min(stream.readableBytes, random.below(150_000)))
                 ?? ByteBuffer()
             queue.append(&part)
-            while case var front = queue.front(),
+            while case var front = queue.bytes,
                 let frame = front.readLengthPrefixedSlice(as: Int32.self)
             {
                 taken.append(frame)

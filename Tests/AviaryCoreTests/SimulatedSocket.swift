@@ -15,7 +15,8 @@ final class SimulatedSocket {
     /// Output that the client has not read. The kernel holds its beginning, and the driver the rest.
     private var outbound = ByteBuffer()
     private var next = Outbox.Next.read
-    private var (wantsInput, isBlocked, hasProgressed) = (true, false, false)
+    private var readLimit = BufferFloor.inputBytes
+    private var (isBlocked, hasProgressed) = (false, false)
     /// When the server last had reason to believe that the client is alive.
     private(set) var heardAt: Int64
     /// Why and when the server closed the connection.
@@ -26,7 +27,7 @@ final class SimulatedSocket {
     }
 
     var unsentBytes: Int { max(0, outbound.readableBytes - Self.kernelBytes) }
-    var readAheadBytes: Int { max(0, inputBytes - InputQueue.chunkBytes) }
+    var readAheadBytes: Int { max(0, inputBytes - BufferFloor.inputBytes) }
     private var inputBytes: Int {
         closed == nil ? harness.core.connections[id.slot].flow.input.byteCount : 0
     }
@@ -54,11 +55,12 @@ final class SimulatedSocket {
     func poll() {
         if closed != nil { return }
         if isBlocked, isWritable { report() }
-        var bytes = wantsInput ? exchange(&inbound, with: ByteBuffer()) : ByteBuffer()
+        var bytes = inbound.readSlice(length: min(readLimit, inbound.readableBytes)) ?? ByteBuffer()
+        if inbound.readableBytes == 0 { inbound = ByteBuffer() }
         guard closed == nil, bytes.readableBytes > 0 || next == .takeMore && isWritable else {
             return
         }
-        if bytes.readableBytes > 0 || !wantsInput { heardAt = time }
+        if bytes.readableBytes > 0 || readLimit == 0 { heardAt = time }
         harness.core.receive(
             &bytes, on: id, takesTurn: isWritable, at: harness.now, into: &harness.effects)
         takeOutbox()
@@ -72,7 +74,7 @@ final class SimulatedSocket {
 
     private func takeOutbox() {
         let outbox = harness.core.takeOutbox(of: id, at: harness.now)
-        (next, wantsInput) = (outbox.next, outbox.wantsInput)
+        (next, readLimit) = (outbox.next, outbox.readLimit)
         outbound.writeImmutableBuffer(outbox.bytes)
         if next == .close {
             let former = harness.core.disconnect(id, byClient: false, into: &harness.effects)

@@ -4,9 +4,9 @@ import fnmatch
 
 # Files are named without `test_`.
 GROUPS = {
-    "clients": """backlogs bursts c_client_suite clickhouse cshell differential edges expiry holders hostile_clients
-        javashell kazoo kazoo_suite long_steps machines memory_budget memory_limit memory_shortage next_release
-        recipes service_faults tenants uploads wire zkcli""",
+    "clients": """backlogs bursts c_client_suite clickhouse crowds cshell differential edges expiry holders
+        hostile_clients javashell kazoo kazoo_suite long_steps machines memory_budget memory_limit memory_shortage
+        next_release recipes service_faults tenants uploads wire zkcli""",
     "ensembles": """campaign_interrupts disk distances ensemble ensemble_faults ensemble_mixed ensemble_modes failover
         guarantees health healing histories interop large_and_slow large_site lost_data lost_sessions membership
         mixed_bulk_load mixed_checker observers reconfig releases repair roundtrip short_campaigns slow_disks
@@ -59,7 +59,7 @@ NOT_IN_CI = """administrators.Rebinding administrators.Sites.test_image administ
     client_addresses.MoveToTLS client_addresses.WithoutTLS
     midonet_vtep isolation.Control isolation.Ensembles isolation.Inheritance isolation_tools
     session_secrets.Configuration session_secrets.DifferingKeys session_secrets.Newcomers
-    session_secrets.RollingRestarts"""
+    session_secrets.RollingRestarts crowds.Large*"""
 
 MARKERS = {
     **dict.fromkeys(GROUPS, "a group of live tests"),

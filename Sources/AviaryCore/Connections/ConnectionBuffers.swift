@@ -103,8 +103,6 @@ struct BufferLedger: Sendable {
     /// The total usage. A shared piece counts once here, but in full in the usage of each
     /// connection that references it.
     private(set) var usage = BufferUsage()
-    /// The part of the input that exceeds each connection's own allowance.
-    private(set) var readAheadBytes = 0
     /// The unsent output of the change feed's streams; see `ServerCore.chargeFeed`.
     var streamBytes = 0
     /// The output in the connections' sockets at the last measurement.
@@ -117,9 +115,6 @@ struct BufferLedger: Sendable {
     var deadline = Int64.max
 
     init(_ budget: MemoryBudget) { self.budget = budget }
-
-    /// The bytes that the ceiling limits.
-    var backlogBytes: Int { usage.output + readAheadBytes }
 
     mutating func newShare() -> Share {
         lastShare += 1
@@ -154,14 +149,7 @@ struct BufferLedger: Sendable {
         usage.queued += buffers.usage.queued - before.queued
         usage.unsent += buffers.usage.unsent - before.unsent
         usage.input += buffers.usage.input - before.input
-        readAheadBytes +=
-            max(buffers.usage.input, InputQueue.chunkBytes)
-            - max(before.input, InputQueue.chunkBytes)
-        if deadline == .max,
-            buffers.usage.unsent > 0 || buffers.usage.input >= InputQueue.chunkBytes
-        {
-            scheduleSweep(at: now)
-        }
+        if deadline == .max, buffers.usage.unsent > 0 { scheduleSweep(at: now) }
     }
 
     mutating func scheduleSweep(at now: Now) {

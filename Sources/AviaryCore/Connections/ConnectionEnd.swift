@@ -56,9 +56,9 @@ package enum ConnectionEnd: Hashable, Sendable {
     case authenticationFailed(scheme: ByteString)
     /// The client sent a request before authenticating.
     case notAuthenticated
-    /// The buffers are congested, and the client has left this many bytes unread.
+    /// The client buffers are full, and the client has left this many bytes unread.
     case unreadReplies(bytes: Int)
-    /// The buffers are congested, and the client has stalled after this many bytes of a frame.
+    /// The client buffers are full, and the client has stalled after this many bytes of a frame.
     case unfinishedRequest(bytes: Int)
     /// Memory is short, and the client's watches take this many bytes.
     case watchMemory(bytes: Int)

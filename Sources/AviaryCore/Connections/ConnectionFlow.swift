@@ -19,7 +19,7 @@ struct ConnectionFlow: Sendable {
         case rate
         /// Commits, which make room in the write window.
         case window
-        /// Memory beyond its share, while the buffers are congested.
+        /// The lease of a large frame, or of a large reply.
         case memory
         /// A leader; see `ConnectionHolder`.
         case election
@@ -33,7 +33,7 @@ struct ConnectionFlow: Sendable {
         var writeBytes = 0
         /// The expected size of the reply; estimated only if it may have to wait for memory.
         var replyBytes = 0
-        /// The rest of a large frame, which has not arrived yet.
+        /// The rest of a large frame, for which the connection has no lease yet.
         var missingBytes = 0
     }
 
@@ -67,8 +67,17 @@ struct ConnectionFlow: Sendable {
     private(set) var pauseNumber: UInt32 = 0
     var clock = WaitClock()
     var demand = Demand()
-    /// The memory beyond its share that the next request has been granted.
-    var grantedBytes = 0
+    /// The input that the connection may hold beyond its floor and its `BusyLease`.
+    var inputLease = 0
+    /// Whether that lease covers a large frame, which is the first one in `input`.
+    var hasLeasedFrame = false
+    /// The memory that the next request has leased for its reply.
+    var replyLease = 0
+    /// When the connection last needed its `BusyLease`, in monotonic milliseconds; nil if it has none.
+    var busyAt: Int64?
+    /// Whether it has given a `BusyLease` back. Its client may then send segments that exceed the floor's
+    /// window, as on loopback or with jumbo frames, and TCP sends only one such window in 200 ms.
+    var hasShrunk = false
 
     /// While the connection is held through a change of leader: when it is closed instead, in
     /// monotonic milliseconds. Its new output may stem from a log that is not established, and waits.
@@ -106,6 +115,22 @@ struct ConnectionFlow: Sendable {
 
     var isHeld: Bool { heldUntil != nil }
 
+    /// The input that the connection may hold.
+    var inputCapacity: Int {
+        BufferFloor.inputBytes &+ inputLease &+ (busyAt == nil ? 0 : BusyLease.inputBytes)
+    }
+
+    /// The part of the first frame that the connection has no room for.
+    var unleasedFrameBytes: Int { max(0, input.firstFrameBytes - inputCapacity) }
+
+    /// What the first frame has to lease. A socket that has shrunk grows again for as long, or the frame
+    /// would keep others waiting for many seconds.
+    var frameLeaseBytes: Int {
+        unleasedFrameBytes + (hasShrunk && !hasLargeSocket ? BusyLease.socketBytes : 0)
+    }
+
+    var hasLargeSocket: Bool { busyAt != nil || hasShrunk && hasLeasedFrame }
+
     /// The size of the output that is next to go out. In a hold, that is only output from before it.
     var nextOutputBytes: Int {
         if isBlocked || buffers.isDiscarded || isHeld && !buffers.blocksRequests { return 0 }
@@ -115,10 +140,10 @@ struct ConnectionFlow: Sendable {
     /// Whether the socket is unwritable, according to the driver's last report.
     var isBlocked: Bool { buffers.usage.unsent > 0 }
 
-    /// Since when the client has neither read its backlog nor sent a chunk of a large frame; nil if the
+    /// Since when the client has neither read its backlog nor sent a step of a leased frame; nil if the
     /// server is waiting for neither.
     var stalledSince: Int64? {
-        isBlocked || pause == nil && demand.missingBytes > 0 ? buffers.progressAt : nil
+        isBlocked || pause == nil && hasLeasedFrame ? buffers.progressAt : nil
     }
 
     /// Records that a request has advanced, which does not excuse unread replies.

@@ -34,12 +34,7 @@ extension ConnectionTable {
             throttle.waiterCount == all.count { $0.flow.pause == .window }
                 && throttle.waiterCount == throttle.waiters.count { isWaiting($0) },
             "a connection that waits for the window is in its queue")
-        precondition(
-            all.count { $0.flow.pause == .memory }
-                == (frameWaiters + replyWaiters + hugeReplyWaiters).count { isWaiting($0) },
-            "a connection that waits for memory is in its queue")
-        precondition(
-            all.reduce(0) { $0 + $1.flow.grantedBytes } == grantedBytes, "grants are counted")
+        checkLeases()
         precondition(
             all.reduce(0) { $0 + $1.flow.buffers.usage.total }
                 == buffers.usage.total + buffers.savedBytes,
@@ -53,5 +48,34 @@ extension ConnectionTable {
             all.count { !$0.flow.waiting.isEmpty } == throttle.waitingConnectionCount,
             "connections that wait are counted")
         precondition(inFlightCount <= proposalCount, "each write waits for one proposal")
+    }
+
+    private func checkLeases() {
+        let waiters = pool.frameWaiters.all + pool.replyWaiters.all + pool.hugeReplyWaiters
+        precondition(
+            all.count { $0.flow.pause == .memory } == waiters.count { isWaiting($0) },
+            "a connection that waits for a lease is in one queue")
+        precondition(
+            all.reduce(0) { $0 + $1.flow.inputLease } == pool.frameBytes, "leased input is counted")
+        precondition(
+            all.reduce(0) { $0 + $1.flow.replyLease } == pool.replyBytes,
+            "leased replies are counted")
+        precondition(
+            all.count { $0.flow.busyAt != nil } * BusyLease.totalBytes <= pool.busyBytes,
+            "busy connections are counted")
+        precondition(
+            all.count { $0.flow.hasLeasedFrame } == pool.frameCounts.values.reduce(0, +),
+            "leased frames are counted by address")
+        precondition(
+            pool.passer.map { contains($0) && self[$0.slot].flow.hasLeasedFrame } ?? true,
+            "the connection that went out of turn still has its frame")
+        for connection in all {
+            precondition(
+                !connection.flow.hasLeasedFrame || connection.flow.unleasedFrameBytes == 0,
+                "a lease covers its whole frame")
+            precondition(
+                connection.flow.inputLease == 0 || !connection.flow.input.isEmpty,
+                "a connection without input leases none")
+        }
     }
 }

@@ -17,6 +17,7 @@ extension ConnectionTable {
         self[slot].load.bytesOut &+= self[slot].flow.outbox.readableBytes
         return Outbox(
             bytes: exchange(&self[slot].flow.outbox, with: ByteBuffer()), next: .read,
+            readLimit: self[slot].flow.inputCapacity, isBusy: self[slot].flow.hasLargeSocket,
             firedEvents: exchange(&self[slot].flow.firedEvents, with: 0))
     }
 
@@ -35,7 +36,8 @@ extension ConnectionTable {
             (outbox.isDrained, outbox.lingers) = (true, lingers)
         }
         outbox.inputBytes = self[slot].flow.input.byteCount
-        outbox.wantsInput = wantsInput(slot)
+        outbox.readLimit = readLimit(of: slot)
+        outbox.isBusy = self[slot].flow.hasLargeSocket
         self[slot].flow.isReading = outbox.wantsInput
         if isWithheld || self[slot].flow.isBlocked && next != .close { return outbox }
         self[slot].flow.isListed = false

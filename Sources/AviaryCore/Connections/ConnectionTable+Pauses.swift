@@ -7,6 +7,8 @@ extension ConnectionTable {
     typealias Pause = ConnectionFlow.Pause
     typealias Demand = ConnectionFlow.Demand
 
+    private static let progressStepBytes = 48 << 10
+
     /// Why a request with this demand cannot be processed now; nil if it can.
     @inline(__always)
     mutating func obstacle(to demand: Demand, on slot: UInt32, _ context: inout StepContext)
@@ -22,8 +24,8 @@ extension ConnectionTable {
         if !takesRequests { return .stop }
         if slots[Int(slot)].tenancy.isDelayed(at: context.now) { return .rate }
         if waitsForWindow(demand, on: slot, &context) { return .window }
-        let keepsToShare = isCongested || lacksRoom(for: demand, &context)
-        return keepsToShare && exceedsShare(demand, on: slot) ? .memory : nil
+        return demand.missingBytes > 0 || needsLease(for: demand, on: slot, &context)
+            ? .memory : nil
     }
 
     /// Why a complete frame cannot be processed in this turn; nil if it can.
@@ -41,13 +43,13 @@ extension ConnectionTable {
         if frame.byteCount > RequestThrottle.smallFrameBytes, Self.isWrite(frame) {
             demand.writeBytes = frame.byteCount
         }
-        if isCongested, self[slot].phase == .established {
+        if isFull, self[slot].phase == .established {
             demand.replyBytes = tree.expectedReplyBytes(frame, of: self[slot].session)
             isTurnOver =
                 isTurnOver
                 || context.turnWork > 0
                     && replyBytes + self[slot].flow.expectedReplyBytes + demand.replyBytes
-                        > shareBytes
+                        > unleasedReplyBytes
         } else if isBusy, Self.code(of: frame) == .multiRead {
             demand.replyBytes = tree.expectedReplyBytes(frame, of: self[slot].session)
         }
@@ -86,9 +88,9 @@ extension ConnectionTable {
     {
         if bytes.readableBytes == 0 { return }
         if self[slot].flow.pause == nil { pause(slot, .turn, &context) }
-        // Only whole chunks count as progress, or a trickle could hold a frame's memory for hours.
-        let begun = self[slot].flow.input.byteCount % InputQueue.chunkBytes
-        if begun + bytes.readableBytes >= InputQueue.chunkBytes {
+        // Only whole steps count as progress, or a trickle could hold a frame's lease for hours.
+        let begun = self[slot].flow.input.byteCount % Self.progressStepBytes
+        if begun + bytes.readableBytes >= Self.progressStepBytes {
             self[slot].flow.noteProgress(at: context.now)
         }
         self[slot].flow.input.append(&bytes)
@@ -104,18 +106,15 @@ extension ConnectionTable {
         of slot: UInt32, at obstacle: Pause?, hasAdvanced: Bool, _ context: inout StepContext
     ) {
         chargeInput(of: slot, &context)
-        // A frame keeps its grant while it waits for the window, or grants would outpace commits.
+        // A frame keeps its lease while it waits for the window, or leases would outpace commits.
         if hasAdvanced {
-            revokeGrant(of: slot)
+            returnInput(of: slot)
+            returnReplyLease(of: slot)
             self[slot].flow.noteProgress(at: context.now)
         }
+
         var next = obstacle
-        if next == nil, hasAdvanced, !self[slot].flow.input.isContiguous {
-            next = .turn
-        } else if next == nil, self[slot].flow.input.byteCount >= InputQueue.chunkBytes {
-            self[slot].flow.demand.missingBytes = self[slot].flow.input.missingBytes
-            if isCongested, exceedsShare(self[slot].flow.demand, on: slot) { next = .memory }
-        }
+        if next == nil, !leaseFirstFrame(of: slot, at: context.now) { next = .memory }
         // A connection that has got nowhere keeps its place in the queue.
         if hasAdvanced || next != self[slot].flow.pause { pause(slot, next, &context) }
         grantMemory(&context)
@@ -133,11 +132,11 @@ extension ConnectionTable {
             throttle.waiterCount += 1
         case .memory:
             if self[slot].flow.demand.missingBytes > 0 {
-                frameWaiters.append(waiter)
+                pool.frameWaiters.all.append(waiter)
             } else if lacksRoom(for: self[slot].flow.demand, &context) {
-                hugeReplyWaiters.append(waiter)
+                pool.hugeReplyWaiters.append(waiter)
             } else {
-                replyWaiters.append(waiter)
+                pool.replyWaiters.all.append(waiter)
             }
             buffers.scheduleSweep(at: context.now)
         case nil, .turn, .backlog, .login, .rate, .election, .stop: return

@@ -27,16 +27,7 @@ struct ConnectionTable: ~Copyable, Sendable {
     var tenants: TenantTable
     /// The most memory that buffers may take now, beside the tree and its caches.
     var ceilingBytes = 0
-    /// The connections that are paused for memory, the longest waiting first: for the rest of a
-    /// large frame, and for a large reply.
-    var frameWaiters: Deque<Waiter> = []
-    var replyWaiters: Deque<Waiter> = []
-    /// The same for replies that need much of the buffers; see `lacksRoom`.
-    var hugeReplyWaiters: Deque<Waiter> = []
-    /// Which end of `frameWaiters` is served next.
-    var favorsNewestFrame = true
-    /// The sum of all connections' `grantedBytes`.
-    var grantedBytes = 0
+    var pool = BufferPool()
     /// See `ServerCore.isHandedOnByAddress`.
     private let isHandedOnByAddress: any Sendable = true
 

@@ -1,79 +1,54 @@
-import DequeModule
 import NIOCore
 
 /// The bytes that a client has sent, and that have not been processed yet.
-///
-/// They are kept in chunks, and a large frame is made contiguous only once it is complete. So the
-/// memory grows with the bytes that have arrived, and not with the length that a frame announces.
 struct InputQueue: Sendable {
-    /// Also the input that any connection may buffer, regardless of the memory budget.
-    static let chunkBytes = 64 << 10
     private static let lengthBytes = 4
+    /// Up to this many bytes are simply moved or reserved. Longer input grows by doubling instead.
+    private static let shortBytes = 1 << 20
 
-    private var head = ByteBuffer()
-    private var chunks: Deque<ByteBuffer> = []
-    private(set) var byteCount = 0
+    private(set) var bytes = ByteBuffer()
 
+    var byteCount: Int { bytes.readableBytes }
     var isEmpty: Bool { byteCount == 0 }
-    /// Whether `front` has covered all bytes.
-    var isContiguous: Bool { chunks.isEmpty }
+
+    /// The length that the first frame announces, with the length itself.
+    var firstFrameBytes: Int {
+        Self.lengthBytes + Int(bytes.getInteger(at: bytes.readerIndex, as: Int32.self) ?? 0)
+    }
 
     /// The bytes of the first frame that have yet to arrive.
     var missingBytes: Int { max(0, firstFrameBytes - byteCount) }
 
-    /// As much of the first frame as is contiguous, without its length.
+    /// As much of the first frame as has arrived, without its length.
     var startOfFirstFrame: ByteBuffer? {
-        let length = min(head.readableBytes, firstFrameBytes) - Self.lengthBytes
-        return head.getSlice(at: head.readerIndex + Self.lengthBytes, length: length)
-    }
-
-    private var firstFrameBytes: Int {
-        Self.lengthBytes + Int(head.getInteger(at: head.readerIndex, as: Int32.self) ?? 0)
+        let length = min(byteCount, firstFrameBytes) - Self.lengthBytes
+        return bytes.getSlice(at: bytes.readerIndex + Self.lengthBytes, length: length)
     }
 
     /// Copies all readable bytes, since the driver reuses their buffer.
-    mutating func append(_ bytes: inout ByteBuffer) {
-        if bytes.readableBytes == 0 { return }
-        byteCount += bytes.readableBytes
-        if chunks.isEmpty { Self.fill(&head, upTo: Self.chunkBytes, from: &bytes) }
-        while bytes.readableBytes > 0 {
-            if chunks.last?.readableBytes ?? .max >= Self.chunkBytes { chunks.append(ByteBuffer()) }
-            Self.fill(&chunks[chunks.count - 1], upTo: Self.chunkBytes, from: &bytes)
-        }
-    }
-
-    /// The first bytes. They include the whole first frame, if it is complete.
-    mutating func front() -> ByteBuffer {
-        if head.readableBytes == 0, let next = chunks.popFirst() { head = next }
-        if !chunks.isEmpty, head.readableBytes < max(Self.lengthBytes, firstFrameBytes) {
-            gather(Self.chunkBytes)
-            if missingBytes == 0 { gather(firstFrameBytes) }
-        }
-        return head
+    mutating func append(_ more: inout ByteBuffer) {
+        if more.readableBytes == 0 { return }
+        let isCheapToMove = byteCount <= max(Self.shortBytes, bytes.readerIndex)
+        if bytes.writableBytes < more.readableBytes, isCheapToMove { bytes.discardReadBytes() }
+        bytes.writeBuffer(&more)
     }
 
     mutating func removeFirst(_ count: Int) {
-        byteCount -= count
-        head.moveReaderIndex(forwardBy: count)
-        if head.readableBytes == 0 { head = ByteBuffer() }
-        if isEmpty { chunks = [] }
+        bytes.moveReaderIndex(forwardBy: count)
+        if isEmpty { bytes = ByteBuffer() }
     }
 
-    private mutating func gather(_ count: Int) {
-        if head.readableBytes >= count { return }
-        head.reserveCapacity(count)
-        while head.readableBytes < count, !chunks.isEmpty {
-            Self.fill(&head, upTo: count, from: &chunks[0])
-            if chunks[0].readableBytes == 0 { chunks.removeFirst() }
-        }
+    /// Makes room for the first frame, so that it is not copied again as it arrives.
+    mutating func reserveFirstFrame() {
+        var larger = ByteBuffer()
+        larger.reserveCapacity(max(byteCount, min(firstFrameBytes, Self.shortBytes)))
+        larger.writeBuffer(&bytes)
+        bytes = larger
     }
 
-    private static func fill(
-        _ buffer: inout ByteBuffer, upTo size: Int, from source: inout ByteBuffer
-    ) {
-        let count = min(source.readableBytes, size - buffer.readableBytes)
-        guard count > 0, let part = source.readSlice(length: count) else { return }
-        if buffer.writableBytes < count { buffer.discardReadBytes() }
-        buffer.writeImmutableBuffer(part)
+    /// Frees the room that earlier input has left. Call when a lease ends.
+    mutating func shrink() {
+        guard bytes.capacity > 4 * byteCount else { return }
+        bytes = isEmpty ? ByteBuffer() : ByteBuffer(bytes: bytes.readableBytesView)
     }
 }

@@ -22,12 +22,16 @@ package struct Outbox: Sendable {
     package var isDrained = false
     /// With `isDrained`: the client may not have read the reply to a write, so wait until it hangs up.
     package var lingers = false
-    /// Whether to keep reading the socket.
-    package var wantsInput = true
+    /// How many bytes the driver may read from the socket, until it takes the next outbox.
+    package var readLimit = BufferFloor.inputBytes
+    /// Whether the socket's receive buffer is that of a `BusyLease`, and not of the `BufferFloor`.
+    package var isBusy = false
     /// The size of the requests that are waiting for a turn.
     package var inputBytes = 0
     /// The size of output that exceeded the driver's limit. The driver must come back for it.
     package var withheldBytes = 0
     /// The watch events that this connection's writes have fired since its last outbox.
     package var firedEvents = 0
+
+    package var wantsInput: Bool { readLimit > 0 }
 }

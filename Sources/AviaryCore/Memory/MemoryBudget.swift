@@ -40,9 +40,6 @@ package struct MemoryBudget: Hashable, Sendable {
     /// The size limit of a multiRead from a client of Keeper.
     var longFrameBytes: Int { bufferBytes / 4 }
 
-    /// The budget for requests that are read ahead from clients with unread replies.
-    var readAheadBytes: Int { bufferBytes / 2 }
-
     /// The tree's caches may borrow a quarter of the share that the tree does not use.
     func cacheBytes(treeBytes: Int) -> Int {
         min(

@@ -3,8 +3,8 @@ import AviaryWire
 /// Decides what a member does as it nears its memory limit: it takes a measurement, and returns limits
 /// and remedies. Between measurements, it decides which sessions are admitted. Decision 0038 lists the rules.
 ///
-/// Everything that these rules remember is here. The rules for congested buffers run for each request, and
-/// so stay in `ConnectionTable+Memory.swift`; they only get their limit from here.
+/// Everything that these rules remember is here. The rules for leasing buffers run for each request, and
+/// so stay in `ConnectionTable+Leases.swift`; they only get their limit from here.
 struct MemoryGovernor: Sendable {
     /// Nil while the memory is not measured, as in a server that shares its process with an application.
     private(set) var measured: MeasuredMemory?

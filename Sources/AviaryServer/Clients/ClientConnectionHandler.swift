@@ -55,6 +55,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private var state = State.new
     /// The core's latest instructions for this socket.
     private var (next, wantsInput) = (Outbox.Next.read, true)
+    let readLimit = ReadLimit()
     /// Whether NIO requested a read while the core wanted no input.
     private var hasHeldRead = false { didSet { meter?.setPaused(hasHeldRead) } }
     private var meter: SocketMeter?
@@ -103,7 +104,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         id = driver.connect(self, from: remote, on: context.eventLoop)
         if isPlain { usePlaintext(on: context.channel) }
         guard let id else { return close() }
-        meter = SocketMeter(context.channel, driver)
+        meter = SocketMeter(context.channel, driver, isBusy: false)
         meter?.connection = id
     }
 
@@ -298,6 +299,9 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
 
     private func take(_ outbox: Outbox) {
         (next, wantsInput) = (outbox.next, outbox.wantsInput)
+        // A closing connection is only read to discard what its client still sends.
+        readLimit.byteCount = next == .close ? .max : outbox.readLimit
+        if next != .close { meter?.setBusy(outbox.isBusy) }
         if outbox.firedEvents > 0 { firedEvents += outbox.firedEvents }
         if next != .read {
             requestTurn(inputBytes: outbox.inputBytes, outputBytes: outbox.withheldBytes)

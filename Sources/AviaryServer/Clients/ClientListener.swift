@@ -1,6 +1,7 @@
 import AviaryConfiguration
 import AviaryCore
 import AviarySockets
+import AviarySystem
 import AviaryTLS
 import NIOCore
 import NIOPosix
@@ -48,6 +49,8 @@ struct ClientListener: Sendable {
                 // Pausing a port that also serves plaintext would hold up its health checks.
                 if case .required = encryption { queue?.listen(on: channel) }
                 return listenerKeptFromChildren(channel).flatMapThrowing {
+                    let socket = try channel.withSocket { KernelSocket($0) }
+                    socket?.limitAcceptedInput(to: BufferFloor.socketBytes)
                     try channel.pipeline.syncOperations.addHandler(
                         AcceptedChannelHandler { try prepare($0, queue) })
                 }
@@ -78,7 +81,8 @@ struct ClientListener: Sendable {
         try options?.setOption(.writeBufferWaterMark, value: .init(low: 1, high: 64 << 10))
         let client = ClientConnectionHandler(
             driver: driver, words: words, buffers: own, isPlain: tls == nil)
-        try options?.setOption(.recvAllocator, value: ReadBufferAllocator(own))
+        try options?.setOption(
+            .recvAllocator, value: ReadBufferAllocator(own, limit: client.readLimit))
         guard let tls, let queue else {
             return try channel.pipeline.syncOperations.addHandler(client)
         }

@@ -191,9 +191,9 @@ extension ConnectionEnd {
         case .outOfMemory:
             "refused a client: memory is short; aviary doctor shows what holds it"
         case .unfinishedRequest(let bytes):
-            "closed a client's connection: memory is short, and it has stalled after \(bytes) bytes of a request"
+            "closed a client's connection: client buffers are full, and it has stalled after \(bytes) bytes of a request"
         case .unreadReplies(let bytes):
-            "closed a client's connection: memory is short, and \(bytes) bytes wait for it to read them; "
+            "closed a client's connection: client buffers are full, and \(bytes) bytes wait for it to read them; "
                 + "it should read faster, or ask for less at once"
         }
     }

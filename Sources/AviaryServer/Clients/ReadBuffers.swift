@@ -1,18 +1,24 @@
+import AviaryCore
 import NIOCore
 import Synchronization
 
 /// The pool of read buffers for one event loop. A connection holds a buffer only while its bytes
 /// are being processed, so an idle connection holds none.
 final class ReadBuffers: Sendable {
-    /// The size of a buffer, in bytes.
-    private static let capacity = 64 << 10
+    private static let capacity = BusyLease.readBytes
     /// The pool size. One is enough unless a read occurs while another is being processed.
     private static let kept = 2
 
     private let free = Mutex<[ByteBuffer]>([])
 
-    fileprivate func take(_ allocator: ByteBufferAllocator) -> ByteBuffer {
-        free.withLock { $0.popLast() } ?? allocator.buffer(capacity: Self.capacity)
+    /// A buffer with room for at most `limit` bytes.
+    fileprivate func take(limit: Int, _ allocator: ByteBufferAllocator) -> ByteBuffer {
+        var buffer = free.withLock { $0.popLast() } ?? allocator.buffer(capacity: Self.capacity)
+        if limit < Self.capacity {
+            buffer.moveWriterIndex(to: Self.capacity - limit)
+            buffer.moveReaderIndex(to: Self.capacity - limit)
+        }
+        return buffer
     }
 
     /// Returns a buffer to the pool, if it has the pool's size.
@@ -25,6 +31,19 @@ final class ReadBuffers: Sendable {
     }
 }
 
+/// How much the core lets one socket's next read take.
+final class ReadLimit: Sendable {
+    /// NIO may read once more after the core has wanted a pause, and must not take that for the end.
+    private static let minimumBytes = 1 << 10
+
+    private let stored = Atomic(BufferFloor.inputBytes)
+
+    var byteCount: Int {
+        get { stored.load(ordering: .relaxed) }
+        set { stored.store(max(Self.minimumBytes, newValue), ordering: .relaxed) }
+    }
+}
+
 /// Supplies NIO with buffers from the pool.
 struct ReadBufferAllocator: RecvByteBufferAllocator {
     /// NIO retains the first buffer of each connection, but does not reuse it, because `record`
@@ -32,15 +51,19 @@ struct ReadBufferAllocator: RecvByteBufferAllocator {
     /// for the first message, a ConnectRequest.
     private static let firstCapacity = 64
 
-    let buffers: ReadBuffers
+    private let buffers: ReadBuffers
+    private let limit: ReadLimit
     private var isFirst = true
 
-    init(_ buffers: ReadBuffers) {
+    init(_ buffers: ReadBuffers, limit: ReadLimit) {
         self.buffers = buffers
+        self.limit = limit
     }
 
     func buffer(allocator: ByteBufferAllocator) -> ByteBuffer {
-        isFirst ? allocator.buffer(capacity: Self.firstCapacity) : buffers.take(allocator)
+        isFirst
+            ? allocator.buffer(capacity: Self.firstCapacity)
+            : buffers.take(limit: limit.byteCount, allocator)
     }
 
     /// - Returns: always true, meaning that the next buffer may be larger. Otherwise NIO would not

@@ -17,18 +17,10 @@ struct SocketLedger: Sendable {
 
     /// Traffic is reported in batches of this size, so small requests seldom take the ledger's lock.
     static let batchBytes = 16 << 10
-    /// Linux's initial receive buffer.
-    private static let initialInputBytes = 128 << 10
-    /// The size to which Linux grows a receive buffer, by default 6 MiB.
-    private static let maximumInputBytes =
-        (try? readTextFile("/proc/sys/net/ipv4/tcp_rmem"))?.split(whereSeparator: \.isWhitespace)
-        .last
-        .flatMap { Int($0) } ?? 6 << 20
     private static let stallMilliseconds: Int64 = 5000
 
     var openCount = 0
-    var budget = SocketBudget(
-        receiveBufferBytes: initialInputBytes...max(initialInputBytes, maximumInputBytes))
+    var budget = UnsentBudget()
     private(set) var use = SocketUse()
     private var entries: [ObjectIdentifier: Entry] = [:]
 

@@ -13,6 +13,10 @@ final class SocketMeter: ChannelDuplexHandler {
 
     /// How long a receive buffer may grow before other sockets get their turn.
     private static let growthTime = TimeAmount.seconds(1)
+    /// The size to which Linux grows a receive buffer, by default 6 MiB.
+    private static let maximumInputBytes =
+        (try? readTextFile("/proc/sys/net/ipv4/tcp_rmem"))?.split(whereSeparator: \.isWhitespace)
+        .last.flatMap { Int($0) } ?? 6 << 20
 
     var connection: ConnectionID?
     private let driver: ServerDriver
@@ -23,12 +27,18 @@ final class SocketMeter: ChannelDuplexHandler {
     /// Whether the server may have stopped reading the socket.
     private var isPaused = false
     private var unsentLimit: Int?
-    private var isInputGrowing = false
-    private var inputCharge = 0
+    /// Whether the receive buffer has the size of a `BusyLease`, and so may grow further.
+    private var isBusy: Bool
+    /// The end of the current attempt to grow the receive buffer.
+    private var growth: Scheduled<Void>?
+    /// What the receive buffer has grown by, or may, and has leased from the core.
+    private var growthBytes = 0
 
-    init?(_ channel: any Channel, _ driver: ServerDriver) {
+    /// - Parameter isBusy: false if the socket has inherited the `BufferFloor` from its listener.
+    init?(_ channel: any Channel, _ driver: ServerDriver, isBusy: Bool) {
         guard let socket = try? channel.withSocket({ KernelSocket($0) }) else { return nil }
         (self.channel, self.socket, self.driver) = (channel, socket, driver)
+        self.isBusy = isBusy
         driver.sockets.withLock { $0.openCount += 1 }
         socket.setInput(isFrozen: true)
     }
@@ -38,8 +48,17 @@ final class SocketMeter: ChannelDuplexHandler {
         driver.sockets.withLock {
             $0.remove(ObjectIdentifier(self))
             $0.openCount -= 1
-            $0.budget.settleInput(&inputCharge, bufferBytes: 0)
         }
+        endGrowth(keeping: 0)
+    }
+
+    /// Gives the socket the receive buffer of a `BusyLease`, or takes it back.
+    func setBusy(_ isBusy: Bool) {
+        guard exchange(&self.isBusy, with: isBusy) != isBusy, channel?.isActive == true else {
+            return
+        }
+        socket.resizeInput(to: isBusy ? BusyLease.socketBytes : BufferFloor.socketBytes)
+        endGrowth(keeping: 0)
     }
 
     func didRead(_ byteCount: Int) {
@@ -60,31 +79,45 @@ final class SocketMeter: ChannelDuplexHandler {
         // A closed channel's descriptor may belong to another socket by now.
         guard let channel, channel.isActive else { return }
         let moved = exchange(&moved, with: (0, 0))
-        let wantsGrowth = moved.read >= SocketLedger.batchBytes && !isInputGrowing
-        let (isDue, unsent, mayGrow) = driver.sockets.withLock {
+        let (isDue, unsent) = driver.sockets.withLock {
             let isDue = $0.note(
                 moved, on: socket, key: ObjectIdentifier(self), of: connection, isPaused: isPaused)
-            let mayGrow = wantsGrowth ? $0.budget.reserveInput(&inputCharge) : false
-            return (isDue, $0.budget.unsentLimitBytes, mayGrow)
+            return (isDue, $0.budget.unsentLimitBytes)
         }
         if exchange(&unsentLimit, with: unsent) != unsent { socket.limitUnsent(to: unsent) }
-        if mayGrow { letInputGrow(on: channel.eventLoop) }
+        if isBusy, growth == nil, moved.read >= SocketLedger.batchBytes {
+            letInputGrow(on: channel.eventLoop)
+        }
         // The pending write belongs in the measurement.
         if isDue { channel.eventLoop.execute { [driver] in driver.measureMemory() } }
     }
 
+    /// One read can grow a receive buffer tenfold, so its maximum is leased until it is frozen again.
     private func letInputGrow(on loop: any EventLoop) {
-        isInputGrowing = true
-        socket.setInput(isFrozen: false)
-        loop.assumeIsolated().scheduleTask(in: Self.growthTime) { self.freezeInput() }
+        let byteCount = Self.maximumInputBytes - BusyLease.socketBytes - growthBytes
+        guard byteCount > 0 else { return }
+        if driver.enter({ core, _, now in core.leaseSocketGrowth(byteCount: byteCount, at: now) }) {
+            growthBytes += byteCount
+            socket.setInput(isFrozen: false)
+        }
+        growth = loop.assumeIsolated().scheduleTask(in: Self.growthTime) { self.freezeInput() }
     }
 
     private func freezeInput() {
+        growth = nil
         guard channel?.isActive == true else { return }
-        isInputGrowing = false
         socket.setInput(isFrozen: true)
-        let bufferBytes = socket.memory.inputLimit
-        driver.sockets.withLock { $0.budget.settleInput(&inputCharge, bufferBytes: bufferBytes) }
+        endGrowth(keeping: max(0, socket.memory.inputLimit - BusyLease.socketBytes))
+    }
+
+    private func endGrowth(keeping keptBytes: Int) {
+        growth.take()?.cancel()
+        let byteCount = growthBytes - keptBytes
+        guard byteCount > 0 else { return }
+        growthBytes = keptBytes
+        driver.enter { core, effects, _ in
+            core.returnSocketGrowth(byteCount: byteCount, into: &effects)
+        }
     }
 
     // MARK: In a pipeline
@@ -116,7 +149,7 @@ final class SocketMeter: ChannelDuplexHandler {
 extension Monitor {
     /// Bounds and counts what the kernel holds for an accepted channel. Call on its event loop.
     package func meter(_ channel: any Channel) throws {
-        guard let meter = SocketMeter(channel, driver) else { return }
+        guard let meter = SocketMeter(channel, driver, isBusy: true) else { return }
         try channel.pipeline.syncOperations.addHandler(meter, position: .first)
     }
 }

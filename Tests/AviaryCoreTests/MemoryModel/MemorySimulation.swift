@@ -25,7 +25,8 @@ final class MemorySimulation {
 
     /// Situations that some seed must reach, or the checks would prove little.
     enum Case: CaseIterable {
-        case congested, droppedReader, refusedNew, refusedResuming, refusedEvicted, evictedReturned
+        case fullBuffers, waitingFrame, droppedReader
+        case refusedNew, refusedResuming, refusedEvicted, evictedReturned
         case closedForWatches, closedAsLargest, endedExport, endedSnapshot, refusedGrowth
     }
 
@@ -129,7 +130,8 @@ final class MemorySimulation {
         if prober.isEstablished, ask(requests.exists, by: prober) != 0, prober.isEstablished {
             fail(.smallRequestWaits)
         }
-        if server.core.connections.isCongested { cases.insert(.congested) }
+        if server.core.connections.isFull { cases.insert(.fullBuffers) }
+        if !server.core.connections.pool.frameWaiters.isEmpty { cases.insert(.waitingFrame) }
         server.tick()
     }
 
@@ -178,10 +180,11 @@ final class MemorySimulation {
             cases.insert(.droppedReader)
             if server.time - (client.socket?.readAt ?? 0) < 5000 { fail(.droppedWithoutStall) }
         case .unfinishedRequest:
-            // A client has stalled if it takes more than 5 s to send 64 KiB.
-            guard case .uploading(let rate) = client.crowd.habit, 5 * rate < 64 << 10 else {
-                return fail(.droppedWithoutStall)
-            }
+            // A client has stalled if it takes 4 s to send 48 KiB. It sends at the end of each tick.
+            let milliseconds = 4000 - ModelledServer.tickMilliseconds
+            guard case .uploading(let rate) = client.crowd.habit,
+                rate * milliseconds / 1000 < 48 << 10
+            else { return fail(.droppedWithoutStall) }
         default: fail(.unexpected(end))
         }
     }

@@ -5,7 +5,7 @@ import NIOCore
 
 /// A real core, with models of the driver, the heap and the kernel around it.
 ///
-/// Like `ServerDriver`, it decides nothing: it measures when the core or the `SocketBudget` asks for
+/// Like `ServerDriver`, it decides nothing: it measures when the core or the `UnsentBudget` asks for
 /// it, and carries out the remedies.
 final class ModelledServer {
     /// What the server really uses, in bytes. The core sees only the total, and only now and then.
@@ -46,7 +46,7 @@ final class ModelledServer {
     private(set) var truth = Truth()
     /// The truth at the last measurement, after any urgent trim.
     private(set) var measuredTruth = Truth()
-    /// The highest use, without `unnoticedBytes`, which sizing.md exempts from the limit.
+    /// The highest use, without `unnoticedBytes`.
     private(set) var peakBytes = 0
     /// What the kernel has grown the receive buffers by. Input can fill that at any time.
     private(set) var receiveGrowthBytes = 0
@@ -56,12 +56,11 @@ final class ModelledServer {
     private let limitBytes: Int
     private let scale: Int
     private let lag: Int
-    private let initialReceiveBytes: Int
     private let maximumReceiveBytes: Int
     private var effects = StepEffects()
     private var now = Now(monotonicMilliseconds: 1_000_000, wallMilliseconds: 1_700_000_000_000)
     private var heap: ModelledHeap
-    private var budget: SocketBudget
+    private var budget = UnsentBudget()
 
     /// By slot.
     private var sockets: [ModelledSocket?] = []
@@ -96,10 +95,8 @@ final class ModelledServer {
         limitBytes = mix.limitBytes
         scale = mix.scale
         lag = mix.lag
-        initialReceiveBytes = (128 << 10) / mix.scale
         maximumReceiveBytes = mix.maximumReceiveBytes
         heap = mix.heap
-        budget = SocketBudget(receiveBufferBytes: initialReceiveBytes...maximumReceiveBytes)
 
         var settings = ServerSettings()
         settings.maxClientCnxns = 0
@@ -191,7 +188,7 @@ final class ModelledServer {
         }
         if isEncrypted { core.secured(id, certificate: nil) }
         let socket = ModelledSocket(
-            id, isEncrypted: isEncrypted, receiveBufferBytes: initialReceiveBytes)
+            id, isEncrypted: isEncrypted, receiveBufferBytes: BufferFloor.socketBytes / scale)
         while sockets.count <= id.slot { sockets.append(nil) }
         sockets[Int(id.slot)] = socket
         socketCount += 1
@@ -205,8 +202,8 @@ final class ModelledServer {
     func send(upTo limit: Int, on socket: ModelledSocket) -> Int {
         let fitting = min(socket.requests.readableBytes, socket.receiveBufferBytes)
         let count = min(limit, fitting - socket.inputBytes)
-        if count == 0 { return 0 }
-        if !socket.wantsInput { unnoticedBytes += count }
+        if count <= 0 { return 0 }
+        if socket.readLimit == 0 { unnoticedBytes += count }
         socket.inputBytes += count
         queue(count, on: socket)
         serve(socket)
@@ -243,7 +240,7 @@ final class ModelledServer {
     private func serve(_ socket: ModelledSocket) {
         if socket.isBlocked, socket.unsentBytes == 0 { report(socket) }
         while !socket.isClosed {
-            let count = socket.wantsInput ? min(socket.inputBytes, (64 << 10) / scale) : 0
+            let count = min(socket.inputBytes, socket.readLimit, BusyLease.readBytes / scale)
             guard count > 0 || socket.takesMore && !socket.isBlocked else { break }
 
             var bytes = socket.requests.readSlice(length: count) ?? ByteBuffer()
@@ -269,7 +266,10 @@ final class ModelledServer {
 
     private func takeOutbox(of socket: ModelledSocket) {
         let outbox = core.takeOutbox(of: socket.id, at: now)
-        socket.wantsInput = outbox.wantsInput
+        socket.readLimit = outbox.readLimit
+        if exchange(&socket.isBusy, with: outbox.isBusy) != outbox.isBusy {
+            resizeInput(of: socket)
+        }
         switch outbox.next {
         case .takeMore: socket.takesMore = true
         case .read, .wait: socket.takesMore = false
@@ -301,8 +301,8 @@ final class ModelledServer {
         if !socket.isBlocked { unreportedBytes -= socket.unsentBytes }
         connectionBytes -= Self.connectionBytes + (socket.isEncrypted ? Self.encryptionBytes : 0)
         connectionBytes -= socket.touchedInputBytes + socket.touchedOutputBytes
-        receiveGrowthBytes -= socket.receiveBufferBytes - initialReceiveBytes
-        budget.settleInput(&socket.inputCharge, bufferBytes: 0)
+        socket.isBusy = false
+        resizeInput(of: socket)
 
         core.disconnect(socket.id, into: &effects)
         carryOut()
@@ -349,10 +349,20 @@ final class ModelledServer {
 
         // Only a sender that fills its receive buffer makes the kernel grow it.
         let isFilled = socket.inputBytes + byteCount == socket.receiveBufferBytes
-        if isFilled, budget.reserveInput(&socket.inputCharge) {
-            receiveGrowthBytes += maximumReceiveBytes - socket.receiveBufferBytes
+        let moreBytes = maximumReceiveBytes - socket.receiveBufferBytes
+        if isFilled, socket.isBusy, moreBytes > 0,
+            core.leaseSocketGrowth(byteCount: moreBytes, at: now)
+        {
+            socket.growthBytes = moreBytes
+            receiveGrowthBytes += moreBytes
             socket.receiveBufferBytes = maximumReceiveBytes
         }
+    }
+
+    private func resizeInput(of socket: ModelledSocket) {
+        let byteCount = (socket.isBusy ? BusyLease.socketBytes : BufferFloor.socketBytes) / scale
+        receiveGrowthBytes += byteCount - exchange(&socket.receiveBufferBytes, with: byteCount)
+        core.returnSocketGrowth(byteCount: exchange(&socket.growthBytes, with: 0), into: &effects)
     }
 
     private func write(_ bytes: ByteBuffer, to socket: ModelledSocket) {

@@ -10,8 +10,8 @@ final class ModelledSocket {
     var requests = ByteBuffer()
     var inputBytes = 0
     var receiveBufferBytes: Int
-    /// See `SocketBudget.reserveInput`.
-    var inputCharge = 0
+    /// The part of that which was leased with `leaseSocketGrowth`.
+    var growthBytes = 0
 
     /// The output in the kernel, and the output that the driver holds.
     var outputBytes = 0
@@ -24,7 +24,8 @@ final class ModelledSocket {
 
     /// The core's latest instructions, and whether it knows that the socket is unwritable.
     var takesMore = false
-    var wantsInput = true
+    var readLimit = BufferFloor.inputBytes
+    var isBusy = false
     var isBlocked = false
 
     /// The pages of the TLS buffers that large requests and replies have touched.

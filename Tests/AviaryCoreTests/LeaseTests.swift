@@ -1,0 +1,190 @@
+import AviaryWire
+import NIOCore
+import TestSupport
+import Testing
+
+@testable import AviaryCore
+
+/// Input beyond a connection's floor is leased before it is read.
+@Suite(.unit)
+struct LeaseTests {
+    private static let poolBytes = 24 << 20
+    private let harness = CoreHarness {
+        ($0.maximumBufferBytes, $0.maxClientCnxns) = (LeaseTests.poolBytes, 0)
+    }
+    private let value = String(repeating: "x", count: 900_000)
+
+    private var pool: BufferPool { harness.core.connections.pool }
+
+    /// A client with a large write, of which it sends only as much as the server reads.
+    private final class Sender {
+        let client: TestClient
+        private var rest: ByteBuffer
+        private(set) var errors: [Int32] = []
+
+        init(_ harness: CoreHarness, _ value: String, host: ByteString = "127.0.0.1") {
+            client = harness.client(timeout: 40_000, host: host)
+            rest = client.frame(.setData, xid: 1) { $0.writeSet("/", value) }
+        }
+
+        func send(leaving count: Int = 0) {
+            while true {
+                errors += client.replies().filter { $0.xid == 1 }.map(\.error)
+                guard !client.isClosed, client.wantsInput, rest.readableBytes > count else {
+                    return
+                }
+                let length = min(50_000, client.readLimit, rest.readableBytes - count)
+                client.send(rest.readSlice(length: length) ?? ByteBuffer())
+            }
+        }
+    }
+
+    private func halfSenders(count: Int = 50) -> [Sender] {
+        let senders = (0..<count).map { _ in Sender(harness, value) }
+        for sender in senders { sender.send(leaving: 300_000) }
+        return senders
+    }
+
+    // MARK: Frames
+
+    @Test func `partial frames never hold each other up, and all are answered`() {
+        let senders = halfSenders()
+        #expect((8 << 20...Self.poolBytes / 2).contains(pool.inputBytes))
+        #expect(senders.last?.client.pause == .memory)
+        harness.core.checkInvariants()
+
+        for _ in senders { for sender in senders.reversed() { sender.send() } }
+        #expect(senders.allSatisfy { $0.errors == [0] })
+        #expect(harness.core.bufferedBytes == 0 && pool.frameBytes == 0)
+    }
+
+    @Test func `a waiting sender holds only its floor`() throws {
+        let last = try #require(halfSenders().last)
+        let flow = harness.core.connections[last.client.id.slot].flow
+        #expect(flow.input.byteCount == BufferFloor.inputBytes && !last.client.wantsInput)
+    }
+
+    @Test(arguments: [(BufferFloor.inputBytes - 1, false), (BufferFloor.inputBytes, true)])
+    func `a frame is leased only once its sender has filled the floor`(sent: Int, isLeased: Bool) {
+        var start = ByteBuffer(integer: Int32(1_000_000))
+        start.writeRepeatingByte(0, count: sent - 4)
+        harness.client().send(start)
+        #expect((pool.frameBytes > 0) == isLeased && harness.core.bufferedBytes == sent)
+    }
+
+    @Test func `a frame that is larger than the pool is answered`() {
+        let small = CoreHarness { $0.maximumBufferBytes = 400_000 }
+        let senders = (0..<3).map { _ in Sender(small, value) }
+        for sender in senders { sender.send(leaving: 1) }
+        for _ in senders { for sender in senders { sender.send() } }
+        #expect(senders.allSatisfy { $0.errors == [0] })
+    }
+
+    @Test func `large frames stay within the pool while the disk is stalled`() {
+        let senders = halfSenders()
+        harness.persistsAtOnce = false
+        for _ in 0..<30 {
+            for sender in senders { sender.send() }
+            harness.advance(milliseconds: 250)
+        }
+        #expect(harness.core.bufferedBytes < Self.poolBytes)
+        #expect(senders.contains { $0.client.pause == .memory })
+    }
+
+    @Test func `input leaves replies their part of the pool`() {
+        let reader = harness.client()
+        _ = reader.create("/a", value)
+        _ = halfSenders()
+        #expect(reader.get("/a")?.error == 0)
+    }
+
+    @Test func `slow uploaders take turns, and none is dropped`() {
+        let senders = (0..<30).map { _ in Sender(harness, value) }
+        var left = [Int](repeating: value.count, count: senders.count)
+        for _ in 0..<140 {
+            // 100 kB a second, while the server reads.
+            for (index, sender) in senders.enumerated() {
+                if sender.client.wantsInput { left[index] = max(0, left[index] - 25_000) }
+                sender.send(leaving: left[index])
+            }
+            harness.advance(milliseconds: 250)
+        }
+        #expect(senders.allSatisfy { $0.errors == [0] })
+        #expect(harness.core.statistics.backlogsDropped == 0)
+    }
+
+    // MARK: Stalled senders
+
+    @Test func `stalled senders delay no small request`() {
+        _ = halfSenders()
+        #expect(harness.client().create("/a", String(value.prefix(3000)))?.error == 0)
+    }
+
+    @Test func `a stalled sender keeps its lease while nobody waits`() {
+        let senders = halfSenders(count: 3)
+        for _ in 0..<40 { harness.advance(milliseconds: 250) }
+        for sender in senders { sender.send() }
+        #expect(senders.allSatisfy { $0.errors == [0] })
+    }
+
+    @Test(arguments: [0, 25])
+    func `a large write waits less than the stall limit behind many stalled senders`(trickle: Int) {
+        let senders = halfSenders(count: 100)
+        let writer = Sender(harness, value)
+        for step in 0..<20 {
+            for sender in senders { sender.send(leaving: 300_000 - step * trickle) }
+            writer.send()
+            harness.advance(milliseconds: 250)
+        }
+        #expect(writer.errors == [0] && senders[0].client.isClosed)
+        harness.core.checkInvariants()
+    }
+
+    @Test func `the stalled senders of one address do not delay another address`() {
+        _ = halfSenders()
+        let writer = Sender(harness, value, host: "127.0.0.2")
+        writer.send()
+        #expect(writer.errors == [0] && harness.core.statistics.backlogsDropped == 0)
+        harness.core.checkInvariants()
+    }
+
+    @Test func `waiting for a lease renews no session`() {
+        _ = halfSenders(count: 200)
+        for _ in 0..<170 { harness.advance(milliseconds: 250) }
+        #expect(harness.core.sessionCount < 100)
+    }
+
+    // MARK: Busy connections
+
+    @Test func `busy connections take a quarter of the pool, and idle ones give way to others`() {
+        let data = String(value.prefix(3000))
+        let clients = (0..<30).map { _ in harness.client(timeout: 40_000) }
+        let isBusy = { (client: TestClient) in client.readLimit > BufferFloor.inputBytes }
+        for client in clients.prefix(24) { _ = client.set("/", data) }
+        for _ in 0..<20 { harness.advance(milliseconds: 250) }
+        #expect(clients.count(where: isBusy) == 24 && pool.busyBytes == Self.poolBytes / 4)
+
+        for _ in 0..<2 {
+            for client in [clients[0]] + clients.suffix(6) { _ = client.set("/", data) }
+            harness.advance(milliseconds: 250)
+        }
+        #expect(clients.indices.filter { isBusy(clients[$0]) } == [0] + Array(24..<30))
+        harness.core.checkInvariants()
+    }
+
+    @Test func `a socket that has shrunk grows again for a leased frame, and no other does`() {
+        let shrunk = Sender(harness, value)
+        _ = shrunk.client.set("/", String(value.prefix(3000)))
+        let senders = halfSenders()
+        for _ in 0..<6 { harness.advance(milliseconds: 250) }
+        let flow = { (sender: Sender) in harness.core.connections[sender.client.id.slot].flow }
+        #expect(flow(shrunk).hasShrunk && !flow(shrunk).hasLargeSocket)
+
+        shrunk.send(leaving: 1)
+        for sender in senders.prefix(3) { sender.send() }
+        #expect(flow(shrunk).hasLeasedFrame && flow(shrunk).hasLargeSocket)
+        #expect(flow(shrunk).inputCapacity > value.count + BusyLease.socketBytes)
+        #expect(senders.contains { flow($0).hasLeasedFrame && !flow($0).hasLargeSocket })
+        harness.core.checkInvariants()
+    }
+}
