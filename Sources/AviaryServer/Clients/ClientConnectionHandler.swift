@@ -102,15 +102,14 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         // The channel caches the address on accept; the context would make another system call.
         let remote = RemoteAddress(context.channel.remoteAddress)
         id = driver.connect(self, from: remote, on: context.eventLoop)
-        if isPlain { usePlaintext(on: context.channel) }
+        if isPlain { usePlaintext(on: context.channel, from: remote) }
         guard let id else { return close() }
         meter = SocketMeter(context.channel, driver, isBusy: false)
         meter?.connection = id
     }
 
     /// Call once it is certain that the connection does not use TLS.
-    func usePlaintext(on channel: any Channel) {
-        let remote = RemoteAddress(channel.remoteAddress)
+    func usePlaintext(on channel: any Channel, from remote: RemoteAddress) {
         driver.count { $0.addPlain(from: remote) }
         sender = DirectSender(channel)
     }

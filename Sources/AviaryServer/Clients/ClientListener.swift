@@ -102,7 +102,7 @@ struct ClientListener: Sendable {
         } else {
             first = FirstByte { byte, channel in
                 guard byte == FirstByte.ofTLS, offersTLS(on: channel) else {
-                    client.usePlaintext(on: channel)
+                    client.usePlaintext(on: channel, from: RemoteAddress(channel.remoteAddress))
                     return true
                 }
                 let gate = HandshakeGate()
