@@ -23,7 +23,7 @@ package enum SecretSetting {
         {
             return true
         }
-        if key.hasSuffix("administrators") { return true }
+        if key.hasSuffix("administrators") || key.hasSuffix("blockedidentities") { return true }
         return ["password", "passwd", "secret", "superdigest", "token", "digest:"].contains {
             key.contains($0)
         }

@@ -6,6 +6,9 @@ extension ServerConfiguration {
     /// - Returns: the other keys that differ, sorted.
     package mutating func reload(from new: ServerConfiguration) -> [String] {
         core.tenants = new.core.tenants
+        core.aclInheritance = new.core.aclInheritance
+        security.aclInheritText = new.security.aclInheritText
+        core.enforceQuota = new.core.enforceQuota
         privileges = new.privileges
         admin.nodeAccess = new.admin.nodeAccess
         minimumLogLevel = new.minimumLogLevel
@@ -29,7 +32,6 @@ extension ServerConfiguration {
 
     private static func isReloadable(_ key: String) -> Bool {
         ["minimumLogLevel", "administrators", AdminConfiguration.NodeAccess.key].contains(key)
-            || key.hasPrefix("tenant.")
-            || key.hasPrefix("feed.")
+            || EnsembleSettings.allows(key)
     }
 }

@@ -102,6 +102,8 @@ package struct StepEffects: ~Copyable, Sendable {
         case extensionsBlocked(by: [ServerID])
         /// `ServerCore.storedSupporters` has changed, and is to be written to disk.
         case supportersChanged
+        /// The settings in force have changed.
+        indirect case settingsApplied(LiveSettings, isNodeNew: Bool)
         /// A client's token waits to be checked; see `ServerCore.kerberosCheck`.
         case kerberosToken(ConnectionID)
         /// A change for the audit log.

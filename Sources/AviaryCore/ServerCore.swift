@@ -49,6 +49,10 @@ package struct ServerCore: ~Copyable, Sendable {
     var readOnlyFrom: Int64?
     /// The text of the configuration node, in an ensemble.
     var configuration: ByteString?
+    /// The settings node as it was last read from a loaded tree.
+    var settingsNode: (data: [UInt8], zxid: Zxid) = ([], .zero)
+    /// The identities of the last forwarded request that was not blocked. The next usually has the same.
+    var admittedIdentities: [Identity] = []
     var snapshotPolicy: SnapshotPolicy
     var reaper: ContainerReaper
     var audits: AuditTracker
@@ -187,6 +191,7 @@ package struct ServerCore: ~Copyable, Sendable {
         connections.sweepBacklogs(&context)
         database.tree.freeDeletedNodes()
         connections.resumeDelayed(&context)
+        recountWatches()
 
         // The role may change here, which decides what the rest may do.
         if let due = peer.deadline, due.milliseconds <= now.monotonicMilliseconds {
@@ -207,7 +212,7 @@ package struct ServerCore: ~Copyable, Sendable {
     package var deadline: Int64 {
         // Work that is done in slices goes on at once.
         let hasSliceLeft = !tree.unfreed.isEmpty || holder.stage == .settled || isSessionEndingDue
-        let soon = hasSliceLeft ? now.monotonicMilliseconds + 1 : .max
+        let soon = hasSliceLeft || isRecountingWatches ? now.monotonicMilliseconds + 1 : .max
         let quorum = min(
             min(peer.deadline?.milliseconds ?? .max, readOnlyFrom ?? .max), holdDeadline)
         let due = min(

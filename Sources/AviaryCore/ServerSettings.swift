@@ -100,6 +100,7 @@ package struct ServerSettings: Hashable, Sendable {
     /// (`znode.container.maxNeverUsedIntervalMs`); 0 means never.
     package var containerNeverUsedMilliseconds: Int64 = 0
     package var extendedTypes = false
+    /// This and `aclInheritance` are the values at the start; see `LiveSettings`.
     package var enforceQuota = false
     package var skipACL = false
     package var aclInheritance = ACLInheritance()

@@ -31,7 +31,7 @@ struct Reloader: Sendable {
             applyLogLevel(of: configuration)
             let ignored = Set(await server.reload(configuration) + secrets.changedKeys).sorted()
             logger.notice(
-                "\(cause): reloaded the tenants, the feed's grants and the log level, as well as administrators and admin.nodeAccess",
+                "\(cause): reloaded the tenants, the feed's grants and the log level, as well as administrators, admin.nodeAccess, acl.inherit, enforceQuota and blockedIdentities",
                 metadata: [
                     "level": "\(level.value)",
                     "administrators": "\(configuration.administratorCount)",

@@ -29,8 +29,8 @@ package struct ServerCommand: AsyncParsableCommand {
             used ends the program with status 2 before anything is touched; to see what a file \
             means without a start, run: aviary config check zoo.cfg
 
-            SIGHUP or aviary reload applies the file's administrators, tenants, grants of the feed \
-            and minimumLogLevel.
+            SIGHUP or aviary reload applies the file's administrators, tenants, grants of the feed, \
+            acl.inherit, enforceQuota, blockedIdentities and minimumLogLevel.
             """)
 
     @OptionGroup var source: ConfigurationSource

@@ -12,18 +12,16 @@ extension Server {
         monitor.requestReload.withLock { $0 = handler }
     }
 
-    /// Applies the tenants and privileges of a configuration that was read again. Calls must not overlap.
+    /// Applies the `LiveSettings` of a configuration that was read again. Calls must not overlap.
     ///
     /// - Returns: the changed keys that take effect only after a restart.
     package func reload(_ configuration: ServerConfiguration) async -> [String] {
-        monitor.adopt(configuration.privileges)
-        driver.enter { core, effects, _ in
-            core.reloadTenants(configuration.core.tenants, into: &effects)
-        }
-        while driver.enter({ core, _, _ in core.recountWatches() }) {
+        let restartKeys = monitor.reloadedSettings.withLock { $0.reload(from: configuration) }
+        monitor.adoptCurrentSettings()
+        while monitor.read({ $0.isRecountingWatches }), !driver.isStopped {
             try? await Task.sleep(for: .milliseconds(1))
         }
-        return monitor.reloadedSettings.withLock { $0.reload(from: configuration) }
+        return restartKeys
     }
 
     /// Reads the session secrets again, and returns the keys whose secrets differ from those in use.

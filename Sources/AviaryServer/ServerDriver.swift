@@ -459,6 +459,9 @@ final class ServerDriver: Sendable {
             logger.notice(
                 "Keeper's extensions are off until every member has connected and supports them",
                 metadata: ["missing": "\(members.named)"])
+        case .settingsApplied(let settings, let isNodeNew):
+            let required = state.withLock { $0.core.settings.requiredSchemes }
+            logger.log(settings, isNodeNew: isNodeNew, requiredSchemes: required)
         case .supportersChanged: disk.saveSupporters(of: self)
         case .kerberosToken(let id): checkKerberosToken(of: id)
         case .roleChanged(let role): announce(role)

@@ -209,13 +209,15 @@ struct `What a member is told` {
                 "server.1=127.0.0.2:25288:25388|127.0.0.1:25288:25389:participant;2181",
             ]
         ).configuration
-        let text = ConfigurationText(configuration).text(port: 2181, configuration.ensemble)
+        let text = conf(of: configuration)
         #expect(
             text.hasSuffix(
                 """
                 clientPortListenBacklog=-1
                 serverId=1
                 enforceQuota=false
+                ensembleSettings=/zookeeper/config/settings
+                ensembleSettings.zxid=0x0
                 initLimit=10
                 syncLimit=5
                 electionAlg=3
@@ -232,11 +234,14 @@ struct `What a member is told` {
         let observer = try parseMember(
             threeMembers + ["server.4=d:1:2:observer"], files: ["/data/myid": "4"]
         ).configuration
-        #expect(
-            ConfigurationText(observer).text(port: 1, observer.ensemble).contains("\nserverId=4\n"))
-        #expect(
-            ConfigurationText(observer).text(port: 1, observer.ensemble).contains("\npeerType=1\n"))
+        #expect(conf(of: observer).contains("\nserverId=4\n"))
+        #expect(conf(of: observer).contains("\npeerType=1\n"))
         let alone = try parseMember(["clientPort=1"]).configuration
-        #expect(ConfigurationText(alone).text(port: 1, nil).contains("\nserverId=0\n"))
+        #expect(conf(of: alone).contains("\nserverId=0\n"))
+    }
+
+    private func conf(of configuration: ServerConfiguration) -> String {
+        ConfigurationText(configuration).text(
+            port: 2181, configuration.ensemble, configuration.settings(with: []))
     }
 }

@@ -25,8 +25,10 @@ extension CoreHarness {
     }
 
     func reload(_ tenants: [Tenant]) {
-        core.reloadTenants(tenants, into: &effects)
-        while core.recountWatches() {}
+        var settings = core.liveSettings
+        settings.tenants = tenants
+        core.adopt(settings, into: &effects)
+        while core.isRecountingWatches { core.recountWatches() }
         carry(&effects)
     }
 }

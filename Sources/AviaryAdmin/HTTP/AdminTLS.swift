@@ -28,7 +28,8 @@ struct AdminTLS: Sendable {
         self.clients = clients
         isForced = configuration.admin.forcesHTTPS
         let hasOneTrustStore =
-            side != .members || clients == nil || Self.guests(in: configuration).isEmpty
+            side != .members || clients == nil
+            || Self.guests(configuration.privileges, configuration.security).isEmpty
         context = try TLSContext(configuration, side, as: [.server], logger) {
             $0.clientCertificate = configuration.admin.needsClientCertificate ? .need : .none
             $0.sendsCANames = hasOneTrustStore
@@ -49,9 +50,11 @@ struct AdminTLS: Sendable {
         context.lookAfter(CertificateChecks(configuration, .metrics), on: loop, logger)
     }
 
-    private static func guests(in configuration: ServerConfiguration) -> [String] {
-        configuration.privileges.identities.filter { $0.scheme == "x509" }.map { "\($0.id)" }
-            + [configuration.security.x509SuperUser].compactMap(\.self)
+    private static func guests(_ privileges: Privileges, _ security: SecurityConfiguration)
+        -> [String]
+    {
+        privileges.identities.filter { $0.scheme == "x509" }.map { "\($0.id)" }
+            + [security.x509SuperUser].compactMap(\.self)
     }
 
     var protocols: String { isForced ? "HTTPS" : "HTTP and HTTPS" }
@@ -70,7 +73,9 @@ struct AdminTLS: Sendable {
             let detector = try channel.pipeline.syncOperations.handler(type: FirstByte.self)
             var expectation = TLSExpectation(roles: [.client])
             if monitor.settings.adminKeys == .members {
-                expectation.guests = clients.map { (Self.guests(in: monitor.currentSettings), $0) }
+                expectation.guests = clients.map {
+                    (Self.guests(monitor.privileges, monitor.settings.security), $0)
+                }
             }
             let checksAddress = monitor.settings.encryption.clients.clientHostnameVerification
             let names = checksAddress ? ["\(handler.remote.host)"] : nil

@@ -107,6 +107,10 @@ extension ConfigurationKey {
             "The [administrators](administrators.md) besides the superusers: `digest`, `sasl` or `x509` identities, with semicolons.",
             example: "sasl:ops;x509:CN=ops,O=orders", note: "Aviary's own key.")
         ConfigurationKey(
+            EnsembleSettings.blockedKey, .family,
+            "Identities whose [connections are closed and refused](#settings-of-the-ensemble), written like `administrators`.",
+            example: "sasl:old;x509:CN=old,O=orders", note: "Aviary's own key.")
+        ConfigurationKey(
             "feed.*", .family,
             "An `identity` that may [follow the changes](changes.md#access) under a `path`.",
             example: "/app", note: "Aviary's own keys."

@@ -23,11 +23,16 @@ package enum PropertiesText {
     /// All entries in order, including duplicates.
     static func entries(of text: String) throws(SyntaxError) -> [Entry] {
         var entries: [Entry] = []
-        for line in logicalLines(of: text) {
-            var reader = EntryReader(units: line.units, line: line.number)
-            entries.append(try reader.entry())
-        }
+        for result in results(of: text) { entries.append(try result.get()) }
         return entries
+    }
+
+    /// Like `entries(of:)`, but goes on after an error.
+    static func results(of text: String) -> [Result<Entry, SyntaxError>] {
+        logicalLines(of: text).map { line in
+            var reader = EntryReader(units: line.units, line: line.number)
+            return Result { () throws(SyntaxError) in try reader.entry() }
+        }
     }
 
     /// The text without some of its entries; comments and all other entries stay as they are.

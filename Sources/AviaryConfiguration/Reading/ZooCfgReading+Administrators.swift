@@ -1,27 +1,44 @@
 import AviaryCore
 import AviaryWire
 
-/// The key `administrators`. Its messages number the entries, since an entry may hold a password.
+/// The keys `administrators` and `blockedIdentities`. Their messages number the entries, since an entry may hold a password.
 extension ZooCfgReading {
     mutating func takeAdministrators(_ entry: PropertiesText.Entry) throws(ConfigurationError) {
-        var administrators: [Identity] = []
+        configuration.privileges.administrators = try identities(in: entry, verb: "admit")
+    }
+
+    /// Call after the administrators and the superusers have been read.
+    mutating func takeBlockedIdentities(_ entry: PropertiesText.Entry) throws(ConfigurationError) {
+        let blocked = try identities(in: entry, verb: "block")
+        if let index = blocked.firstIndex(where: configuration.isAdministrator) {
+            throw refusal(
+                entry, "is invalid: entry \(index + 1) is an administrator, who cannot be blocked")
+        }
+        configuration.privileges.blocked = Set(blocked)
+    }
+
+    /// - Parameter verb: what the key does to a user, for a warning.
+    private mutating func identities(in entry: PropertiesText.Entry, verb: String)
+        throws(ConfigurationError) -> [Identity]
+    {
+        var identities: [Identity] = []
         for (number, text) in zip(1..., Self.items(of: entry.value)) {
             let scheme = text.prefix { $0 != ":" }
             let identity = Identity(
                 scheme: ByteString(scheme), id: ByteString(text.dropFirst(scheme.count + 1)))
-            if let problem = problem(ofAdministrator: identity) {
+            if let problem = problem(ofListed: identity) {
                 throw refusal(entry, "is invalid: entry \(number) \(problem)")
             }
-            if let doubt = doubt(aboutAdministrator: identity) {
-                advise(entry, "may not admit the intended user: entry \(number) \(doubt)")
+            if let doubt = doubt(about: identity) {
+                advise(entry, "may not \(verb) the intended user: entry \(number) \(doubt)")
             }
-            administrators.append(identity)
+            identities.append(identity)
         }
-        configuration.privileges.administrators = administrators
+        return identities
     }
 
     /// Splits at semicolons, except those that a certificate's name has escaped.
-    private static func items(of list: String) -> [String] {
+    static func items(of list: String) -> [String] {
         var items = [""]
         var isEscaped = false
         for character in list {
@@ -36,7 +53,7 @@ extension ZooCfgReading {
     }
 
     /// Why a well-formed entry is probably a mistake; nil if nothing suggests that.
-    private func doubt(aboutAdministrator identity: Identity) -> String? {
+    private func doubt(about identity: Identity) -> String? {
         let name = "\(identity.digestUser ?? identity.id)"
         if name.split(whereSeparator: \.isWhitespace).contains(where: { $0.first == "#" }) {
             return "includes the # and what follows; a comment needs a line of its own"
@@ -67,7 +84,7 @@ extension ZooCfgReading {
         return nil
     }
 
-    private func problem(ofAdministrator identity: Identity) -> String? {
+    private func problem(ofListed identity: Identity) -> String? {
         let id = "\(identity.id)"
         let others = id.split { $0 == "," || $0.isWhitespace }.dropFirst()
         if others.contains(where: { ["digest:", "sasl:", "x509:"].contains(where: $0.hasPrefix) }) {

@@ -31,7 +31,8 @@ extension ZooCfgReading {
             {
                 advise(who, problem)
             }
-            configuration.privileges.grants.append(FeedGrant(identity, Path(top.value)))
+            configuration.privileges.grants.append(
+                FeedGrant(name: String(name), identity, Path(top.value)))
         }
     }
 }

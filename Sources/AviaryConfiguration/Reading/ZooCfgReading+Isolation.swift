@@ -4,12 +4,12 @@ import AviaryWire
 /// The keys that keep applications apart: `acl.inherit` and `sessionSecret.*`.
 extension ZooCfgReading {
     mutating func finishInheritance() throws(ConfigurationError) {
-        guard let entry = configuration.origins["acl.inherit"],
-            let text = configuration.security.aclInheritText
-        else { return }
+        if let entry = configuration.origins["acl.inherit"] { try takeInheritance(entry) }
+    }
 
+    mutating func takeInheritance(_ entry: PropertiesText.Entry) throws(ConfigurationError) {
         // A mistyped path would leave its subtree open, so anything doubtful is refused.
-        let names = text.split(separator: ",").map { String($0).trimmed }
+        let names = entry.value.split(separator: ",").map { String($0).trimmed }
         let isDoubtful = { (name: String) in
             !Path(name).isValid || name.contains(/\*|\s#|[\s;:]\//)
         }

@@ -3,7 +3,7 @@ import AviaryWire
 
 /// The keys `tenant.NAME.FIELD`.
 extension ZooCfgReading {
-    private static var tenantLimits: [String: WritableKeyPath<Tenant, Int>] {
+    static var tenantLimits: [String: WritableKeyPath<Tenant, Int>] {
         [
             "requestsPerSecond": \.requestsPerSecond, "bytesPerSecond": \.bytesPerSecond,
             "connections": \.connections, "watches": \.watches, "ephemerals": \.ephemerals,
@@ -27,7 +27,7 @@ extension ZooCfgReading {
                 advise(entry, "includes the # and what follows; a comment needs a line of its own")
             }
             fields[String(parts[1]), default: [:]][String(parts[2])] = entry
-            if fields.count > Tenant.maximumCount {
+            if configuration.core.tenants.count + fields.count > Tenant.maximumCount {
                 throw refusal(entry, "is one tenant too many; the limit is \(Tenant.maximumCount)")
             }
         }

@@ -64,13 +64,14 @@ struct ZooCfgReading {
         }
         try takeTenants(others.filter { $0.key.hasPrefix("tenant.") && last[$0.key] == $0 })
         if let entry = last["administrators"] { try takeAdministrators(entry) }
+        if let entry = last[EnsembleSettings.blockedKey] { try takeBlockedIdentities(entry) }
         if let entry = last["admin.hostNames"] {
             for problem in HostNameList(entry.value).problems { advise(entry, problem) }
         }
         try takeFeedGrants(others.filter { $0.key.hasPrefix("feed.") && last[$0.key] == $0 })
     }
 
-    private mutating func take(_ entry: PropertiesText.Entry) throws(ConfigurationError) {
+    mutating func take(_ entry: PropertiesText.Entry) throws(ConfigurationError) {
         var advice: String {
             let meant = ConfigurationKey.name(meantBy: entry.key)
             return meant.flatMap { $0 == entry.key ? nil : "; \($0) may be meant" } ?? ""
@@ -95,7 +96,8 @@ struct ZooCfgReading {
             if harmless != entry.value.lowercased() { throw refusal(entry, reason) }
         case .family where entry.key.hasPrefix("authProvider."): takeProvider(entry)
         case .family where ["tenant.", "feed."].contains(where: entry.key.hasPrefix): break
-        case .family where entry.key == "administrators": break
+        case .family where ["administrators", EnsembleSettings.blockedKey].contains(entry.key):
+            break
         case .family: configuration.security.superUsers.append(entry.value)
         }
     }

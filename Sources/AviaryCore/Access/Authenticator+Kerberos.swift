@@ -36,8 +36,12 @@ extension Authenticator {
         case .challenge(let token): answerSASL(xid, token, reply: &reply)
         case .authenticated(let user):
             connections[slot].add(authentication.sasl.identities(of: user), context.settings)
-            // Java's client holds its requests back until it receives a null token.
-            answerSASL(xid, nil, reply: &reply)
+            if closeIfBlocked(slot, &connections, &context) {
+                failSASL(xid, .authFailed, reply: &reply)
+            } else {
+                // Java's client holds its requests back until it receives a null token.
+                answerSASL(xid, nil, reply: &reply)
+            }
         case .refused:
             context.statistics.authFailures += 1
             refuseSASL(xid, on: slot, reply: &reply, &connections, &context)

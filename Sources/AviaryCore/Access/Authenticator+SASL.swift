@@ -31,6 +31,9 @@ extension Authenticator {
             case .authenticated(let user, let proof):
                 answer = proof
                 connections[slot].add(authentication.sasl.identities(of: user), context.settings)
+                if closeIfBlocked(slot, &connections, &context) {
+                    return failSASL(header.xid, .authFailed, reply: &reply)
+                }
             case .refused:
                 return refuseSASL(header.xid, on: slot, reply: &reply, &connections, &context)
             }
@@ -53,12 +56,16 @@ extension Authenticator {
         }
         let error =
             requiresSASL ? ZooKeeperError.sessionClosedRequireAuth : ZooKeeperError.authFailed
+        failSASL(xid, error, reply: &reply)
+        connections.close(slot, .authenticationFailed(scheme: SASLPolicy.scheme), &context)
+    }
+
+    func failSASL(_ xid: Int32, _ error: ZooKeeperError, reply: inout ByteBuffer) {
         let noToken: [UInt8]? = nil
         reply.writeReply(
             ReplyHeader(xid: xid, zxid: .zero, error: error.rawValue),
             byteCount: JuteFields.byteCount(of: noToken)
         ) { $0.write(noToken) }
-        connections.close(slot, .authenticationFailed(scheme: SASLPolicy.scheme), &context)
     }
 
     private var requiresSASL: Bool { requiredSchemes.contains(SASLPolicy.scheme) }

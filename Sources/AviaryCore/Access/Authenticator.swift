@@ -6,6 +6,7 @@ struct Authenticator: Sendable {
     let authentication: Authentication
     /// See `ServerSettings.requiredSchemes`.
     let requiredSchemes: [ByteString]
+    private(set) var privileges = Privileges()
     private var loginThrottle = LoginThrottle()
     /// The `digest` identities of the superuser, the administrators and the grantees.
     private(set) var configuredDigests: [Identity] = []
@@ -17,6 +18,7 @@ struct Authenticator: Sendable {
     }
 
     mutating func adopt(_ privileges: Privileges) {
+        self.privileges = privileges
         let superuser = authentication.digest?.superDigest.map {
             [Identity(scheme: "digest", id: $0)]
         }
@@ -55,8 +57,24 @@ struct Authenticator: Sendable {
             connections.close(slot, .authenticationFailed(scheme: scheme), &context)
             // With no reply the client tries the next server, which may be in the right ensemble.
             if packet.scheme == "ensemble", authentication.ensembleNames != nil { return }
+        } else if closeIfBlocked(slot, &connections, &context) {
+            answer.error = ZooKeeperError.authFailed.rawValue
         }
         reply.writeReply(answer)
+    }
+
+    /// Call after a login. The reply must then be an authentication error, which clients take as final:
+    /// one that reconnected would renew its session each time, before it logs in.
+    ///
+    /// - Returns: whether the connection has a blocked identity.
+    func closeIfBlocked(
+        _ slot: UInt32, _ connections: inout ConnectionTable, _ context: inout StepContext
+    ) -> Bool {
+        guard let identity = privileges.blocked(among: connections[slot].identities) else {
+            return false
+        }
+        connections.close(slot, .blocked(identity), &context)
+        return true
     }
 
     mutating func admit(_ attempt: LoginAttempt, isCorrect: Bool, _ context: inout StepContext)

@@ -1,15 +1,24 @@
 package import AviaryWire
 
-/// The identities to which the configuration gives more than ACLs do. No client can change them.
+/// The identities to which the configuration gives more than ACLs do, or less. Only administrators
+/// can change them.
 package struct Privileges: Hashable, Sendable {
     /// The administrators besides the superusers.
     package var administrators: [Identity] = []
     package var grants: [FeedGrant] = []
+    /// `blockedIdentities`.
+    package var blocked: Set<Identity> = []
 
     package init() {}
 
     package func includesAdministrator(_ identities: [Identity]) -> Bool {
         identities.contains { $0 == .superUser || administrators.contains($0) }
+    }
+
+    /// The identity for which a caller is blocked; nil if there is none, or it is an administrator.
+    package func blocked(among identities: [Identity]) -> Identity? {
+        if blocked.isEmpty || includesAdministrator(identities) { return nil }
+        return identities.first(where: blocked.contains)
     }
 
     /// The administrators and the grantees.

@@ -31,11 +31,6 @@ extension ServerCore {
         KnownDigests(configured: authenticator.configuredDigests, rootACL: tree.acl(of: .root))
     }
 
-    package mutating func adopt(_ privileges: Privileges) {
-        authenticator.adopt(privileges)
-        pipeline.adopt(privileges)
-    }
-
     /// See `KnownDigests.isCorrect`.
     package func isCorrect(digest identity: Identity) -> Bool? { knownDigests.isCorrect(identity) }
 

@@ -23,6 +23,8 @@ package enum ConnectionEnd: Hashable, Sendable {
     case tooManyOfAddress(limit: Int)
     case tooMany(limit: Int)
     case tooManyOfTenant(String, limit: Int)
+    /// The client has an identity that is in `blockedIdentities`.
+    case blocked(Identity)
     /// There is no leader, or this server is a leader that does not serve clients.
     case notServing
     /// The server is read-only, and the client does not allow that.

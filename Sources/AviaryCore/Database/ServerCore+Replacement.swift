@@ -76,6 +76,7 @@ extension ServerCore {
         pipeline.reset(to: database.tree)
         updateCeiling()
         describeEnsemble()
+        applySettings()
     }
 
     /// Writes this server's current configuration to `/zookeeper/config`.

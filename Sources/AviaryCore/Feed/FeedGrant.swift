@@ -3,10 +3,12 @@ package import AviaryWire
 /// Lets an identity follow every change in a subtree. The nodes' ACLs cannot decide that: the log has
 /// none for a `setData`, and today's ACL would reveal earlier values.
 package struct FeedGrant: Hashable, Sendable {
+    package let name: String
     package let identity: Identity
     package let path: Path
 
-    package init(_ identity: Identity, _ path: Path) {
+    package init(name: String, _ identity: Identity, _ path: Path) {
+        self.name = name
         self.identity = identity
         self.path = path
     }

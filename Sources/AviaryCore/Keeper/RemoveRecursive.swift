@@ -52,7 +52,7 @@ extension WritePreparer {
             !ReservedPath.isUndeletable(top)
         else { throw .badArguments }
         if let parent = state(of: top.extracting(first: parentLength), in: tree) {
-            try checkAccess(to: parent, .delete, for: requester, in: tree)
+            try checkRemoval(of: top, by: parent, for: requester, in: tree)
         }
         var subtree = Subtree(
             limit: Int(UInt32(bitPattern: request.version)),
@@ -77,6 +77,14 @@ extension WritePreparer {
     private static let pathBytesPerStep = 64
     private static let recordsPerStep = 8
 
+    /// - Parameter node: the node whose ACL decides, unless the path is that of the settings.
+    private func checkRemoval(
+        of path: RawSpan, by node: NodeState, for requester: Requester, in tree: borrowing DataTree
+    ) throws(ZooKeeperError) {
+        if ReservedPath.coversSettings(path) { return try checkAdministrator(requester) }
+        try checkAccess(to: node, .delete, for: requester, in: tree)
+    }
+
     /// Finds the nodes that the subtree will have after the outstanding changes.
     private mutating func collect(
         _ top: Path, into subtree: inout Subtree, for requester: Requester,
@@ -87,7 +95,7 @@ extension WritePreparer {
         while let path = next {
             try removalWork.spend(1 + path.bytes.count / Self.pathBytesPerStep)
             if let node = state(of: path.bytes.raw, in: tree) {
-                try checkAccess(to: node, .delete, for: requester, in: tree)
+                try checkRemoval(of: path.bytes.raw, by: node, for: requester, in: tree)
                 try subtree.add(path, node)
                 if node.numChildren > 0, let id = tree.find(path) {
                     try removalWork.spend(Int(tree.stat(of: id).numChildren))
@@ -101,7 +109,7 @@ extension WritePreparer {
         // The remaining nodes were created by outstanding writes, and are not in the tree yet.
         try removalWork.spend(outstanding.recordCount / Self.recordsPerStep)
         for (path, node) in outstanding.nodes(below: top) where tree.find(path) == nil {
-            try checkAccess(to: node, .delete, for: requester, in: tree)
+            try checkRemoval(of: path.bytes.raw, by: node, for: requester, in: tree)
             try subtree.add(path, node)
         }
     }

@@ -10,6 +10,7 @@ extension ServerCore {
             // No later transaction may be applied without an earlier one.
             guard apply(run) else { return }
         }
+        if tree.hasNewSettings { applySettings() }
 
         let round = peer.confirmedRound
         while let barrier = pipeline.inFlight.popBarrier(if: {

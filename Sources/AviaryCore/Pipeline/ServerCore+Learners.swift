@@ -122,6 +122,7 @@ extension ServerCore {
             proposeClose(of: request.session, xid: request.cxid, for: nil)
             return
         }
+        if isBlocked(origin) { return proposeError(.noAuth, code, for: origin) }
         do throws(WireError) {
             let body = try WriteBody(
                 code, JuteReader(record),

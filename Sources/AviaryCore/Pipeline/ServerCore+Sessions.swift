@@ -16,6 +16,9 @@ extension ServerCore {
             return connections.close(slot, .notServing, &context)
         }
 
+        // This comes before the session is looked at, which would renew it.
+        if authenticator.closeIfBlocked(slot, &connections, &context) { return }
+
         // The root's ACL is written last.
         let isTreeUnprotected = awaitsInitialTree && tree.stat(of: .root).aversion == 0
         if isTreeUnprotected, !connections[slot].identities.contains(.superUser) {

@@ -21,7 +21,12 @@ struct WritePipeline: ~Copyable, Sendable {
         lastProposed = tree.lastProcessedZxid
     }
 
-    mutating func adopt(_ privileges: Privileges) { preparer.privileges = privileges }
+    mutating func adopt(_ source: any SettingsSource) {
+        preparer.settingsSource = source
+        preparer.checkedSettings = nil
+    }
+
+    mutating func enforce(_ settings: LiveSettings) { preparer.live = settings }
 
     /// The requests that wait for a commit.
     var count: Int { inFlight.count + openRun.count }

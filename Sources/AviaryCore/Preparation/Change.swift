@@ -70,6 +70,7 @@ extension WritePreparer {
             throw request.path.isValidPath ? .noNode : .badArguments
         }
         try checkAccess(to: before, .write, writing: path, for: requester, in: tree)
+        if ReservedPath.coversSettings(path) { try checkSettings(request.data, at: path) }
         let length = request.data?.byteCount ?? 0
         var quota: QuotaTable.Place?
         if length != before.dataLength {
@@ -109,7 +110,11 @@ extension WritePreparer {
         let acl = try access.stored(request.acl, for: requester.identities)
         let hash = tree.hasher.hash(path)
         guard let before = state(of: path, hash: hash, in: tree) else { throw .noNode }
-        try checkAccess(to: before, .admin, for: requester, in: tree)
+        if ReservedPath.coversSettings(path) {
+            try checkACL(ofSettings: acl, for: requester)
+        } else {
+            try checkAccess(to: before, .admin, for: requester, in: tree)
+        }
         try checkVersion(request.version, against: before.stat.aversion)
         try claimMemory(tree.acls.growth(by: acl), at: path, for: before, by: requester, in: tree)
         var node = before

@@ -24,9 +24,16 @@ extension WritePreparer {
         }
 
         // The record has the substituted ACL, so a member or a tool that applies it needs no such rule.
-        let inherits =
-            settings.aclInheritance.passesOn(from: parentPath) && request.acl == ACL.openToAll
+        var inherits =
+            live.aclInheritance.passesOn(from: parentPath) && request.acl == ACL.openToAll
         if inherits { acl = outstanding.acl(of: parent.state, tree.acls) }
+
+        // This ACL also protects the settings while a server leads that does not know them.
+        if ReservedPath.coversSettings(request.path) {
+            try checkCreate(ofSettings: request, code)
+            acl = ACL.readableByAll
+            inherits = false
+        }
 
         let isEphemeral = code != .createContainer && code != .createTTL && mode.isEphemeral
         let parentCVersion = parent.state.stat.cversion &+ 1

@@ -34,7 +34,7 @@ extension WritePreparer {
     ) throws(ZooKeeperError) {
         guard let place else { return }
         let numbers = tree.quotas.numbers[place]
-        if case .malformed = numbers.limits, settings.enforceQuota { throw .marshallingError }
+        if case .malformed = numbers.limits, live.enforceQuota { throw .marshallingError }
         // Without a valid stats node there is no usage to compare.
         guard case .valid(let limits) = numbers.limits, let usage = numbers.usage else { return }
         let root = tree.quotas.roots[place]
@@ -67,7 +67,7 @@ extension WritePreparer {
         throws(ZooKeeperError)
     {
         reportExcess(excess, at: requester.time)
-        if settings.enforceQuota && excess.limit.isHard {
+        if live.enforceQuota && excess.limit.isHard {
             overQuota.append(ByteString(Array(excess.root.topName)))
             throw .quotaExceeded
         }

@@ -23,7 +23,10 @@ extension RawSpan {
 struct WritePreparer: ~Copyable, Sendable {
     let settings: ServerSettings
     let access: AccessControl
-    var privileges = Privileges()
+    var live: LiveSettings
+    var settingsSource: any SettingsSource
+    /// The last valid value for the settings node, so that its commit need not parse it again.
+    var checkedSettings: (node: [UInt8], result: LiveSettings)?
     var outstanding: OutstandingChanges
     var prepared = PreparedWrites()
     var growth = OutstandingGrowth()
@@ -55,6 +58,8 @@ struct WritePreparer: ~Copyable, Sendable {
     init(_ settings: ServerSettings, _ access: AccessControl, digest: UInt64) {
         self.settings = settings
         self.access = access
+        live = LiveSettings(settings)
+        settingsSource = LiveSettings(settings)
         outstanding = OutstandingChanges(digest: digest)
     }
 
@@ -153,7 +158,7 @@ extension WritePreparer {
         try access.check(outstanding.acl(of: node, tree.acls), needed, requester.identities)
     }
 
-    /// Checks a write that may be part of a change of the members.
+    /// Checks a write that may be part of a change of the members or of the settings.
     ///
     /// Deviation: administrators may write `/zookeeper/config` and its children, whatever their ACLs say.
     @inline(__always)
@@ -161,11 +166,12 @@ extension WritePreparer {
         to node: NodeState, _ needed: Permissions, writing path: RawSpan, for requester: Requester,
         in tree: borrowing DataTree
     ) throws(ZooKeeperError) {
+        if ReservedPath.coversSettings(path) { return try checkAdministrator(requester) }
         do {
             try checkAccess(to: node, needed, for: requester, in: tree)
         } catch {
             guard ReservedPath.describesMembers(path),
-                privileges.includesAdministrator(requester.identities)
+                live.privileges.includesAdministrator(requester.identities)
             else { throw error }
         }
     }

@@ -4,10 +4,8 @@ import Zab
 
 /// Replaces the tenants of a running server. A tenant with an unchanged name and scope keeps its usage.
 extension ServerCore {
-    /// Afterwards, call `recountWatches` until it returns false.
-    package mutating func reloadTenants(_ tenants: [Tenant], into output: inout StepEffects) {
-        enter(&output)
-        defer { leave(&output) }
+    /// If there are many watches, later steps go on to charge them to their new tenants.
+    mutating func replaceTenants(with tenants: [Tenant]) {
         let former = connections.tenants.accounts.map(\.tenant)
         if former == tenants { return }
         let successors = former.map { old in
@@ -23,6 +21,7 @@ extension ServerCore {
         connections.tenants.watchRecountPosition = 0
         let subtrees = role == .looking ? SubtreeTenants() : connections.tenants.subtrees
         database.tree.recountEphemerals(for: subtrees, successors: successors)
+        recountWatches()
     }
 
     private mutating func rejoinConnections() {
@@ -47,10 +46,8 @@ extension ServerCore {
     }
 
     /// Charges a slice of the watches to their new tenants.
-    ///
-    /// - Returns: whether any are left.
-    package mutating func recountWatches() -> Bool {
-        guard let position = connections.tenants.watchRecountPosition else { return false }
+    mutating func recountWatches() {
+        guard let position = connections.tenants.watchRecountPosition else { return }
         let (slots, subtrees) = (connections.slots, connections.tenants.subtrees)
         let next = database.watches.reassign(
             from: position, count: Database.watchesPerSlice, subtrees
@@ -58,6 +55,8 @@ extension ServerCore {
             slots[Int($0)].tenancy.tenant
         }
         connections.tenants.watchRecountPosition = next
-        return next != nil
     }
+
+    /// Whether the limits on watches are suspended, because the tenants have just changed.
+    package var isRecountingWatches: Bool { connections.tenants.watchRecountPosition != nil }
 }

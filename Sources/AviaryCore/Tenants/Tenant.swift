@@ -10,7 +10,7 @@ package struct Tenant: Hashable, Sendable {
         case subtree(ByteString)
     }
 
-    /// An index into `ServerSettings.tenants`.
+    /// An index into `LiveSettings.tenants`.
     typealias ID = UInt8
     package static let maximumCount = Int(ID.max)
 

@@ -192,6 +192,7 @@ extension DataTree {
             acl: create.acl, stat: stat, content: prepared?.content)
         let dataLength = create.data?.byteCount ?? 0
         countQuota(ofCreated: path, bytes: dataLength)
+        noteSettings(at: path)
         writes.add(path, bytes: dataLength)
         events.add(.nodeCreated, at: path, acl: create.acl)
         events.add(
@@ -240,6 +241,7 @@ extension DataTree {
             acl: acl(of: parent))
         let remains = removeNode(id, path: path, hash: hash)
         countQuota(ofDeleted: path, bytes: dataLength)
+        noteSettings(at: path)
         writes.add(path, bytes: 0)
         return remains
     }
@@ -260,7 +262,11 @@ extension DataTree {
         digest &-= prepared?.digestBefore ?? digestValue(of: id)
         (stat.version, stat.mzxid, stat.mtime) = (record.version, header.zxid, header.time)
         nodes.setData(record.data, content: content, stat: stat, of: id)
-        if isInDigest { digest &+= NodeDigest.value(content: content, stat: stat) }
+        if isInDigest {
+            digest &+= NodeDigest.value(content: content, stat: stat)
+        } else {
+            noteSettings(at: path)
+        }
         let length = record.data?.byteCount ?? 0
         approximateDataSize += length - formerLength
         countQuota(at: path, nodes: 0, bytes: length - formerLength)
@@ -269,6 +275,11 @@ extension DataTree {
         return .changed(
             stat.clientStat(
                 dataLength: length, numChildren: numChildren, extendedTypes: extendedTypes))
+    }
+
+    @inline(__always)
+    private mutating func noteSettings(at path: RawSpan) {
+        if ReservedPath.coversSettings(path) { hasNewSettings = true }
     }
 
     private mutating func applySetACL(

@@ -23,6 +23,8 @@ package struct DataTree: ~Copyable, Sendable {
     /// Parents that have used many of their sequence numbers.
     var busyParents: Set<NodeID> = []
     var quotas: QuotaTable
+    /// Whether the settings node has changed since the core last read it.
+    var hasNewSettings = false
     var parentPaths = ParentPaths()
     var listings = ListingCache()
     var childOrder = ChildOrder()
@@ -253,6 +255,8 @@ package enum ReservedPath {
     /// optionally a space and the successor's. The request is valid only in the epoch in which it
     /// was written.
     package static let handOver: Path = "/zookeeper/config/hand-over"
+    /// An Aviary-specific node with the lines of `zoo.cfg` that hold for all members.
+    package static let settings: Path = "/zookeeper/config/settings"
 
     /// Whether a node is `/zookeeper` or below it.
     package static func covers(_ path: Path) -> Bool { covers(path.bytes.raw) }
@@ -272,6 +276,12 @@ package enum ReservedPath {
     }
 
     static let prefix = zookeeper.bytes + [UInt8(ascii: "/")]
+
+    /// Whether a node is the settings node, or would be below it.
+    @inline(__always)
+    static func coversSettings(_ path: RawSpan) -> Bool {
+        mayCover(path) && path.isWithin(settings.bytes)
+    }
 
     /// Whether a node is `/zookeeper/config` or one of its children.
     static func describesMembers(_ path: RawSpan) -> Bool {

@@ -1,7 +1,6 @@
 package import AviaryConfiguration
 package import AviaryCore
 package import AviaryWire
-import Logging
 import Synchronization
 
 /// Decides who may do an `Action`, on the client port and over HTTP.
@@ -15,6 +14,13 @@ extension Monitor {
         let row = action.row
         let privileges = privileges
         let identities = caller.identities
+
+        // A blocked caller keeps only what needs no identity.
+        let needsIdentity = row.callers == .clients || row.callers == .grantees
+        if needsIdentity, let identity = privileges.blocked(among: identities) {
+            return AccessRefusal(
+                kind: .unauthorized, message: "\(identity.redactedText) is in blockedIdentities.")
+        }
 
         // A caller counts as a client only if a client port would admit it.
         let required = settings.security.requiredSchemes
@@ -96,19 +102,5 @@ extension Monitor {
         boundPorts.withLock { $0.record(sockets, of: port) }
     }
 
-    package var privileges: Privileges { reloadedSettings.withLock { $0.privileges } }
-
-    /// Passes privileges to the core, and logs the grants that are exceptions to a required login.
-    func adopt(_ privileges: Privileges) {
-        driver.enter { core, _, _ in core.adopt(privileges) }
-        let required = settings.security.requiredSchemes
-        for grant in privileges.grants
-        where !required.isEmpty && grant.identity.isAuthenticated
-            && !required.contains(grant.identity.scheme)
-        {
-            driver.logger.notice(
-                "a grant opens the feed without the login that sessions need",
-                metadata: ["identity": "\(grant.identity.redactedText)", "path": "\(grant.path)"])
-        }
-    }
+    package var privileges: Privileges { liveSettings.privileges }
 }

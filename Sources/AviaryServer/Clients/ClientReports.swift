@@ -92,6 +92,7 @@ extension ConnectionEnd {
         case .roleChanged, .notServing, .readOnly, .unknownSession,
             .clientAhead(_, _, isLost: false):
             .info
+        case .blocked: .notice
         default: unknownWord == nil ? .warning : .notice
         }
     }
@@ -117,6 +118,7 @@ extension ConnectionEnd {
         case .tooManyOfAddress: "too many connections from an address"
         case .tooMany: "too many connections"
         case .tooManyOfTenant: "too many connections of a tenant"
+        case .blocked: "blocked identity"
         case .notServing: "not serving"
         case .readOnly: "read-only"
         case .throttled: "throttled"
@@ -159,6 +161,8 @@ extension ConnectionEnd {
                 + "files (ulimit -n)"
         case .tooManyOfTenant(let name, let limit):
             "refused a new session: tenant.\(name).connections is \(limit)"
+        case .blocked(let identity):
+            "closed a client's connection: \(identity.redactedText) is in blockedIdentities"
         case .notServing:
             "refused a client: ZooKeeperServer not running, as there is no leader yet, or "
                 + "leaderServes=no keeps clients from it"

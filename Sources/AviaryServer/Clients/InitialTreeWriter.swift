@@ -36,7 +36,7 @@ struct InitialTreeWriter: Sendable {
         if rootACL.isEmpty { return nil }
 
         // Each quota would inherit an entry for `world`, and show its limits and use to all clients.
-        let quotasInherit = monitor.read { $0.settings.aclInheritance }.passesOn(
+        let quotasInherit = monitor.liveSettings.aclInheritance.passesOn(
             from: ReservedPath.quota)
         quotaACL = rootACL.filter { !quotasInherit || $0.identity.isAuthenticated }
 
@@ -52,7 +52,7 @@ struct InitialTreeWriter: Sendable {
     func start() async {
         // An application that came first could take another's subtree, or pass on the open root's ACL.
         monitor.driver.enter { core, _, _ in
-            core.awaitsInitialTree = !core.settings.aclInheritance.paths.isEmpty
+            core.awaitsInitialTree = !core.liveSettings.aclInheritance.paths.isEmpty
         }
 
         if (try? await attempt().get()) == true { return admitClients() }

@@ -8,9 +8,6 @@ import Zab
 package struct ConfigurationText: Sendable {
     package let configuration: ServerConfiguration
     private let sides: [(side: TLSSide, context: TLSContext)]
-    /// The lines of `conf` about the keys that keep applications apart. `enforceQuota` is there even if
-    /// false, because the doctor must tell that from a server that does not show it.
-    private let isolation: String
     /// The session secrets as they were read at the start.
     let secrets: SessionSecrets?
 
@@ -22,11 +19,7 @@ package struct ConfigurationText: Sendable {
         _ secrets: SessionSecrets? = nil
     ) {
         self.configuration = configuration
-        let inherited = configuration.core.aclInheritance.text
         self.secrets = secrets
-        isolation =
-            "enforceQuota=\(configuration.core.enforceQuota)\n"
-            + (inherited.isEmpty ? "" : "acl.inherit=\(inherited)\n") + (secrets?.text ?? "")
         sides = zip([TLSSide.clients, .members], tls).compactMap { side, context in
             context.map { (side, $0) }
         }
@@ -62,7 +55,7 @@ package struct ConfigurationText: Sendable {
     /// - Parameters:
     ///   - port: the bound client port.
     ///   - ensemble: the members; nil if the server is standalone.
-    func text(port: Int, _ ensemble: EnsembleConfiguration?) -> String {
+    func text(port: Int, _ ensemble: EnsembleConfiguration?, _ live: LiveSettings) -> String {
         let data = configuration.snapshotDirectory
         let log = configuration.logDirectory
         return """
@@ -80,7 +73,19 @@ package struct ConfigurationText: Sendable {
             serverId=\(configuration.ensemble == nil ? "0" : "\(configuration.core.server)")
 
             """ + sides.map { $0.context.loaded.text(prefix: $0.side.prefix) }.joined()
-                + isolation + (ensemble.map(text) ?? "")
+                + isolation(live) + (ensemble.map(text) ?? "")
+    }
+
+    /// The lines of `conf` about the keys that keep applications apart. `enforceQuota` is there even if
+    /// false, because the doctor must tell that from a server that does not show it.
+    private func isolation(_ live: LiveSettings) -> String {
+        let inherited = live.aclInheritance.text
+        let lines = [
+            "enforceQuota=\(live.enforceQuota)\n",
+            inherited.isEmpty ? "" : "acl.inherit=\(inherited)\n", secrets?.text ?? "",
+            EnsembleSettings.Report.heading(zxid: live.zxid), live.origins,
+        ]
+        return lines.joined()
     }
 
     /// The ensemble's part of `conf`, without a final newline.

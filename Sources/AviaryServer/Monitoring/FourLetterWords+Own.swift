@@ -66,7 +66,7 @@ extension FourLetterWords {
                 let tree = monitor.read({ $0.servesClients ? $0.tree.snapshot : nil })
             {
                 reply.openNodes = OpenNodes(
-                    in: tree, inheriting: monitor.read { $0.settings.aclInheritance })
+                    in: tree, inheriting: monitor.liveSettings.aclInheritance)
             }
             return jsonLine(reply) + "\n"
         }

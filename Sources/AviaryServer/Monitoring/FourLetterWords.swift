@@ -98,7 +98,7 @@ final class FourLetterWords: Sendable {
             return status.heading + "Clients:\n" + connections(brief: true) + status.figures
                 + logLine
         case "cons": return connections(brief: false)
-        case "conf": return configuration.text(port: port, status.ensemble)
+        case "conf": return configuration.text(port: port, status.ensemble, monitor.liveSettings)
         case "mntr": return MonitorText(monitor.metrics.filter(monitor.isForEveryClient)).text
         case "dump": return dump(at: status.now)
         case "wchs": return status.watchSummary

@@ -30,12 +30,20 @@ package final class Monitor: Sendable {
         loadRecorder = LoadRecorder(driver)
         reloadedSettings = Mutex(configuration.configuration)
         startedAt = Clock.now.monotonicMilliseconds
-        adopt(settings.privileges)
+        adoptCurrentSettings()
     }
 
     package var settings: ServerConfiguration { configuration.configuration }
     /// `settings`, with the changes that reloads have made.
     package var currentSettings: ServerConfiguration { reloadedSettings.withLock { $0 } }
+
+    /// The settings in force, from the file and from the ensemble's node.
+    package var liveSettings: LiveSettings { read { $0.liveSettings } }
+
+    func adoptCurrentSettings() {
+        let source = currentSettings
+        driver.enter { core, effects, _ in core.adopt(source, into: &effects) }
+    }
 
     /// Copies values out of the core. Clients wait meanwhile, so `body` must be short.
     package func read<Value>(_ body: (borrowing ServerCore) -> Value) -> Value {
@@ -63,7 +71,7 @@ package final class Monitor: Sendable {
     package func isForEveryClient(_ metric: Metric) -> Bool {
         let isOfQuota =
             metric.name.hasPrefix("quota_count_") || metric.name.hasPrefix("quota_bytes_")
-        return !isOfQuota || !settings.core.aclInheritance.passesOn(from: ReservedPath.quota)
+        return !isOfQuota || !liveSettings.aclInheritance.passesOn(from: ReservedPath.quota)
     }
 
     /// Resets the statistics. The totals reported to Prometheus are not reset.

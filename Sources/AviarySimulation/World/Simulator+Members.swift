@@ -291,7 +291,7 @@ extension Simulator {
         case .quotaExceeded, .roleChanged, .sequenceNumbers, .connectionEnded,
             .audited, .treeChanged, .loginFailed, .kerberosToken, .multiReadRefused,
             .extensionsBlocked, .supportersChanged, .drainIncomplete, .endingSessions,
-            .topLevelNodeRefused:
+            .topLevelNodeRefused, .settingsApplied:
             break
         }
     }

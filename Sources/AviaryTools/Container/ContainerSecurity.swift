@@ -19,7 +19,7 @@ struct ContainerSecurity {
         "authProvider.", "java.security.auth.", "sasl.", "DigestAuthenticationProvider.",
         "X509AuthenticationProvider.", "initialTree.", "admin.forceHttps", "admin.needClientAuth",
         "console.readOnly", "admin.nodeAccess", "administrators", "metricsProvider.ssl.",
-        "acl.inherit", "sessionSecret.",
+        "acl.inherit", "sessionSecret.", "blockedIdentities",
     ]
 
     init() {}
