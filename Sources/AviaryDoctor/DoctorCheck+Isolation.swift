@@ -2,9 +2,12 @@ import AviaryCore
 import AviaryText
 package import AviaryWire
 
-/// Checks of `acl.inherit`, `enforceQuota` and `sessionSecret.*`. They find nothing unless a member has those keys.
+/// Checks of the ensemble's settings, `acl.inherit`, `enforceQuota` and `sessionSecret.*`. They find nothing unless
+/// a member has those keys.
 extension DoctorCheck {
-    static let isolation = [sessionSecrets, inheritance, quotaEnforcement, openNodes]
+    static let isolation = [
+        sessionSecrets, ensembleSettings, inheritance, quotaEnforcement, openNodes,
+    ]
 
     private typealias Found = (Finding.Urgency, problem: String, advice: String)
 
@@ -74,10 +77,52 @@ extension DoctorCheck {
         )
     }
 
+    /// Each member enforces tenants, grants and blocks itself, so one that ignores them matters at once.
+    private static let ensembleSettings = DoctorCheck("ensemble-settings") { facts in
+        if facts.members.allSatisfy({ $0.now.settings == nil }) { return .lacking("conf") }
+
+        let keys = facts.members.newestSettings?.nodeKeys ?? []
+        let needsOnlyLeader = keys.allSatisfy { ["acl.inherit", "enforceQuota"].contains($0) }
+        let ignoring = facts.members.filter { $0.ignoresSettings(of: facts.members) }
+        let found: [Found] = ignoring.map { member in
+            (
+                needsOnlyLeader && member.now.mode != .leader ? .soon : .serious,
+                "\(member.name) ignores the ensemble's settings, and enforces only those in its own zoo.cfg.",
+                "Run it on Aviary 2.0 or later. If you are going back to an earlier release, paste the output of aviary config show into its zoo.cfg; see upgrade.md."
+            )
+        }
+
+        return .all(
+            found
+                + facts.serving.flatMap { member in
+                    member.now.skippedSettings.map { reason -> Found in
+                        (
+                            .soon,
+                            "\(member.name) skips a setting: \(Path.shown(Array(reason.utf8))).",
+                            "Correct it with aviary config set or unset, or in that member's zoo.cfg."
+                        )
+                    }
+                })
+    }
+
+    /// The advice for a member that lacks a setting of the others.
+    private static func advice(
+        toShare setting: String, with member: MemberFacts, in facts: EnsembleFacts
+    )
+        -> String
+    {
+        if facts.members.contains(where: \.now.ignoresEnsembleSettings) {
+            return
+                "Write \(setting) into the zoo.cfg of \(member.name), and restart it. To stop using the key, remove it from all members and the ensemble's settings."
+        }
+        return
+            "Set it for all members: aviary config set \(Words.forShell(setting)). To stop using the key, remove it from every zoo.cfg, and run aviary reload."
+    }
+
     /// Only the leader's key has an effect, but any member may come to lead.
     private static let inheritance = DoctorCheck("acl-inheritance", comparesMembers: true) {
         facts in
-        let known = facts.members.filter { $0.now.settings != nil }
+        let known = facts.members.caughtUp.filter { $0.now.settings != nil }
         if known.isEmpty { return .lacking("conf") }
 
         let wanted = ACLInheritance(known.flatMap(\.now.inheritedPaths))
@@ -93,7 +138,9 @@ extension DoctorCheck {
                     "\(member.name) does not inherit ACLs below \(paths), as other members do. While it leads, new nodes there are open.",
                     member.now.version?.isAviary == false
                         ? "Apache's server cannot inherit: replace it with Aviary."
-                        : "Give it the others' acl.inherit and Aviary 1.1 or later, and restart it. To stop inheriting, remove the key from all members."
+                        : advice(toShare: "acl.inherit=\(wanted.text)", with: member, in: facts)
+                            + (member.now.ignoresEnsembleSettings
+                                ? " It needs Aviary 1.1 or later." : "")
                 )
             })
     }
@@ -101,7 +148,7 @@ extension DoctorCheck {
     /// As with `acl.inherit`, only the leader's key has an effect.
     private static let quotaEnforcement = DoctorCheck("quota-enforcement", comparesMembers: true) {
         facts in
-        let known = facts.members.filter { $0.now.settings != nil }
+        let known = facts.members.caughtUp.filter { $0.now.settings != nil }
         if known.isEmpty { return .lacking("conf") }
 
         let unknown = known.filter { $0.now.enforcesQuotas == nil }
@@ -116,7 +163,7 @@ extension DoctorCheck {
             (
                 member.now.mode == .leader ? .serious : .soon,
                 "\(member.name) does not enforce hard quotas, as other members do. While it leads, writes beyond them succeed.",
-                "Give it enforceQuota=true, and restart it. To stop enforcing them, remove the key from all members."
+                advice(toShare: "enforceQuota=true", with: member, in: facts)
             )
         }
         if unknown.isEmpty { return .all(found) }
@@ -136,7 +183,7 @@ extension DoctorCheck {
         if facts.members.allSatisfy(\.now.inheritedPaths.isEmpty) {
             return .inapplicable(
                 remedy:
-                    "set acl.inherit=/ on all members, as tenants.md describes; until then, new nodes are open by default"
+                    "run aviary config set acl.inherit=/ as tenants.md describes; until then, new nodes are open by default"
             )
         }
 
@@ -159,7 +206,7 @@ extension DoctorCheck {
             let more = open.omittedTopCount > 0 ? ", and \(open.omittedTopCount) more" : ""
             let tops = open.tops.map { Path($0).shown }.joined(separator: ", ")
             let coversAll = facts.members.contains { $0.now.inheritedPaths == [.root] }
-            let first = coversAll ? "" : "set acl.inherit=/ on all members, and then "
+            let first = coversAll ? "" : "run aviary config set acl.inherit=/ and then "
             found.append(
                 (
                     .remark,
@@ -172,10 +219,10 @@ extension DoctorCheck {
 }
 
 extension MemberSample {
-    /// The value of `enforceQuota`; nil if `conf` does not show it, as on Apache's servers.
-    var enforcesQuotas: Bool? { settings?["enforceQuota"].flatMap { Bool($0) } }
+    /// The value of `enforceQuota` in force; nil if `conf` does not show it, as on Apache's servers.
+    package var enforcesQuotas: Bool? { settings?["enforceQuota"].flatMap { Bool($0) } }
 
-    /// The paths of `acl.inherit`.
+    /// The paths of `acl.inherit` in force.
     package var inheritedPaths: [Path] {
         (settings?["acl.inherit"] ?? "").split(separator: ",").map { Path($0) }
     }

@@ -11,7 +11,8 @@ extension MemberFacts {
     ///   or that of all members is unknown.
     package func isolationDifference(from members: [MemberFacts]) -> String? {
         guard let own = MemberPasswords(self) else { return nil }
-        let known = members.filter { $0.now.settings != nil }
+        let known = members.caughtUp.filter { $0.now.settings != nil }
+        let joined = caughtUp(with: members)
 
         let majority = known.compactMap(MemberPasswords.init).separatingMinority().majority
         if let other = majority.first(where: { !own.fits($0) }) {
@@ -21,8 +22,8 @@ extension MemberFacts {
                 + "and secrets to it"
         }
 
-        let inherited = ACLInheritance(now.inheritedPaths)
-        for path in ACLInheritance((known + [self]).flatMap(\.now.inheritedPaths)).paths {
+        let inherited = ACLInheritance(joined.now.inheritedPaths)
+        for path in ACLInheritance((known + [joined]).flatMap(\.now.inheritedPaths)).paths {
             let inherits = inherited.passesOn(from: path)
             let differingCount = known.count {
                 ACLInheritance($0.now.inheritedPaths).passesOn(from: path) != inherits
@@ -34,7 +35,7 @@ extension MemberFacts {
             }
         }
 
-        guard let enforces = now.enforcesQuotas else { return nil }
+        guard let enforces = joined.now.enforcesQuotas else { return nil }
         let theirs = known.compactMap(\.now.enforcesQuotas)
         if theirs.count(where: { $0 != enforces }) * 2 > theirs.count {
             return "\(enforces ? "enforces" : "does not enforce") hard quotas, unlike the members; "
@@ -47,7 +48,9 @@ extension MemberFacts {
     /// whether they do.
     package func hasUncomparedQuotas(with members: [MemberFacts]) -> Bool {
         let theirs = members.compactMap(\.now.enforcesQuotas)
-        guard let enforces = now.enforcesQuotas else { return theirs.contains(true) }
+        guard let enforces = caughtUp(with: members).now.enforcesQuotas else {
+            return theirs.contains(true)
+        }
         return enforces && theirs.isEmpty
     }
 }

@@ -192,6 +192,58 @@ struct IsolationCheckTests {
         #expect(!isUncompared(true, true) && !isUncompared(nil, nil) && !isUncompared(false, nil))
     }
 
+    /// The `conf` of a member that has applied the node up to `zxid`.
+    private static func applied(
+        _ zxid: Int, node: [String: String] = [:], file: [String: String] = [:]
+    ) -> [String: String] {
+        var conf = ["ensembleSettings": "", "ensembleSettings.zxid": "0x\(zxid)"]
+        conf["enforceQuota"] = "false"
+        for (source, lines) in [("node", node), ("file", file)] {
+            for (key, value) in lines {
+                conf[key] = value
+                conf["ensembleSettings.\(source).\(key)"] = value
+            }
+        }
+        return conf
+    }
+
+    @Test func `an older node is no difference, because its server catches up before it leads`() {
+        let current = Self.applied(9, node: ["acl.inherit": "/a, /b", "enforceQuota": "true"])
+        let older = Self.applied(2, node: ["acl.inherit": "/c"])
+        for check in ["acl-inheritance", "quota-enforcement", "ensemble-settings"] {
+            #expect(Self.findings(check, [current, current, older]) == [])
+        }
+        #expect(Self.admits(older, to: [current, current]))
+        #expect(Self.admits(Self.applied(0, file: ["acl.inherit": "/a"]), to: [current, current]))
+        #expect(!Self.admits(Self.applied(0, file: ["acl.inherit": "/"]), to: [current, current]))
+        #expect(!Self.admits([:], to: [current, current]))
+    }
+
+    @Test func `config set is advised only if every member would follow it`() {
+        let inheriting = Self.applied(0, file: ["acl.inherit": "/"])
+        func advice(_ third: [String: String]) -> String {
+            Self.findings("acl-inheritance", [inheriting, inheriting, third]).first?.advice ?? ""
+        }
+        #expect(advice(Self.applied(0)).contains("aviary config set"))
+        #expect(advice([:]).hasPrefix("Write acl.inherit=/ into the zoo.cfg"))
+    }
+
+    @Test func `a member that ignores the node is reported only while the node has settings`() {
+        func urgencies(_ node: [String: String]) -> [Finding.Urgency] {
+            let member = Self.applied(9, node: node)
+            return Self.findings("ensemble-settings", [member, member, [:]]).map(\.urgency)
+        }
+        #expect(urgencies([:]) == [])
+        #expect(urgencies(["acl.inherit": "/"]) == [.soon])
+        #expect(urgencies(["blockedIdentities": "sasl:app"]) == [.serious])
+    }
+
+    @Test func `a line that a member skips is reported`() {
+        let skipping = Self.applied(9).merging(["ensembleSettings.skipped.1": "x is wrong"]) { $1 }
+        let found = Self.findings("ensemble-settings", [skipping])
+        #expect(found.map(\.problem) == ["zk1:2181 skips a setting: x is wrong."])
+    }
+
     @Test(arguments: ["open-nodes", "quota-enforcement"])
     func `a check that cannot look is never silent, and is skipped if it was named`(name: String) {
         let checks = DoctorCheck.all.filter { $0.isNamed(name) }

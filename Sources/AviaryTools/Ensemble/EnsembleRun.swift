@@ -248,11 +248,18 @@ struct EnsembleRun: Sendable {
                 .stating(([newcomer] + members).compactMap(\.assumption))
         }
 
-        guard newcomer.hasUncomparedQuotas(with: members) else { return [] }
-        return [
-            "server \(id) is assumed to have the members' enforceQuota, which Apache and Aviary 1.1 do not "
-                + "show; compare their zoo.cfg"
-        ]
+        var assumptions: [String] = []
+        if newcomer.ignoresSettings(of: members) {
+            assumptions.append(
+                "server \(id) ignores the ensemble's settings, and is assumed to have them in its "
+                    + "zoo.cfg; `aviary config show` prints the lines")
+        }
+        if newcomer.hasUncomparedQuotas(with: members) {
+            assumptions.append(
+                "server \(id) is assumed to have the members' enforceQuota, which Apache and Aviary 1.1 "
+                    + "do not show; compare their zoo.cfg")
+        }
+        return assumptions
     }
 
     /// Checks the client address in a new member's `server.N` line. That address overrides
