@@ -1,8 +1,17 @@
+package import AviaryText
 package import AviaryWire
 package import Zab
 
 extension [ServerID] {
     package var listed: String { map(\.description).joined(separator: ", ") }
+}
+
+extension JSONWriter {
+    package mutating func add(_ key: StaticString, _ ids: [ServerID]) {
+        beginArray(key)
+        for id in ids { add(nil, id.rawValue) }
+        endArray()
+    }
 }
 
 extension EnsembleConfiguration.Member {

@@ -18,6 +18,11 @@ package enum ToolCommands {
         name: "Data",
         subcommands: BulkCommands.data)
 
+    /// The subcommands of `aviary config` that work on a running ensemble.
+    package static let settings: [any ParsableCommand.Type] = [
+        ShowConfigCommand.self, SetConfigCommand.self, UnsetConfigCommand.self,
+    ]
+
     /// The subcommands of `aviary migrate`, other than the one that needs the server's code.
     package static let migration: [any ParsableCommand.Type] =
         [CheckMigrationCommand.self] + BulkCommands.migration

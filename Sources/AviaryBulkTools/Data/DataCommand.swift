@@ -216,12 +216,6 @@ struct VerifyDataCommand: ParsableCommand {
 }
 
 extension JSONWriter {
-    mutating func add(_ key: StaticString, _ ids: [ServerID]) {
-        beginArray(key)
-        for id in ids { add(nil, id.rawValue) }
-        endArray()
-    }
-
     mutating func add(_ summary: TreeSummary) {
         add("nodes", summary.nodes)
         add("ephemerals", summary.ephemerals)

@@ -4,20 +4,23 @@ import AviaryLaunch
 import AviaryServer
 import AviarySystem
 import AviaryText
+import AviaryTools
 
 struct ConfigCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "config",
-        abstract: "Explain the keys of a zoo.cfg, and what a file means.",
+        abstract: "Check a zoo.cfg, or show and change a running ensemble's settings.",
         discussion: """
             Examples:
               aviary config check /etc/zookeeper/conf/zoo.cfg
                   Validate the file without starting a server.
+              aviary config set acl.inherit=/ --client-dir orders/clients/admin
+                  Change a setting for all members, without a restart.
               aviary config --keys | less
                   Every key of ZooKeeper 3.9.5 and of Aviary: meaning, unit, default, and what \
             Aviary does with it. docs/configuration.md has the same tables.
             """,
-        subcommands: [CheckConfigCommand.self])
+        subcommands: [CheckConfigCommand.self] + ToolCommands.settings)
 
     @Flag(help: "Print every key with its meaning, as tables in Markdown.")
     var keys = false

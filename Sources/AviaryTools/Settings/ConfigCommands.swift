@@ -1,0 +1,273 @@
+import ArgumentParser
+import AviaryCommandLine
+import AviaryConfiguration
+import AviaryText
+import AviaryWire
+
+struct ShowConfigCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "show",
+        abstract: "List the ensemble's settings, and where each comes from.",
+        discussion: """
+            Lists \(EnsembleSettings.keyNames), from the ensemble's node and from each member's \
+            zoo.cfg. The text can be pasted at the end of a zoo.cfg, so the files' own lines are comments.
+
+            With --json there is one object: settings (key, value, source and, for a file, members), \
+            ignoring, unknown and warnings. The source is node, file, or overridden for a file's line that \
+            is not in force.
+
+            Example:
+              aviary config show --client-dir orders/clients/admin
+
+            Exit status: 0 listed, with a warning for each member that is down; 1 a running member does \
+            not show its conf, so the list may be incomplete; 2 wrong usage, or no server serves.
+            """)
+
+    @Flag(help: "Print one JSON object.")
+    var json = false
+
+    @OptionGroup var connection: AuthenticatedServers
+
+    func run() async throws {
+        let (node, members) = try await EnsembleSettingsEditor.run(connection) {
+            (try await $0.read(), $0.members)
+        }
+
+        let listing = SettingsListing(node: node, members: members)
+        let output = Output()
+        if json {
+            output.json { listing.write(to: &$0) }
+        } else {
+            output.write(Array(listing.text.utf8))
+        }
+        try output.finish()
+
+        let hiding = members.filter { $0.facts != nil && !$0.isKnown && !$0.ignoresNode }
+        if !hiding.isEmpty {
+            throw ToolExit.found(
+                "the lines in zoo.cfg of \(hiding.names) are missing; log in as an administrator")
+        }
+    }
+}
+
+struct SetConfigCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "set",
+        abstract: "Change settings of a running ensemble, for all its members.",
+        discussion: """
+            The keys are \(EnsembleSettings.keyNames). All arguments are stored together, or none is. \
+            The command returns once every member that it can reach has applied them. The caller must be \
+            an administrator, and no member may be known to ignore the settings.
+
+            \(SettingsChange.jsonHelp)
+
+            Examples:
+              aviary config set acl.inherit=/ enforceQuota=true --client-dir orders/clients/admin
+              aviary config set tenant.jobs.path=/jobs tenant.jobs.watches=100000 --auth digest:super:secret
+
+            \(SettingsChange.exitHelp)
+            """)
+
+    @Argument(help: ArgumentHelp("A setting. Its value has no escapes.", valueName: "key=value"))
+    var settings: [String]
+
+    @Flag(help: "Print one JSON object.")
+    var json = false
+
+    @OptionGroup var connection: AuthenticatedServers
+
+    func run() async throws {
+        let wanted = try parsedSettings()
+        let outcome = try await EnsembleSettingsEditor.run(connection) { editor in
+            try await editor.checkPermission()
+            try editor.checkSupport()
+            try Self.checkQuotas(in: wanted, editor)
+
+            return try await editor.change { settings in
+                for key in wanted.keys { settings[key] = wanted[key] }
+                try Self.checkIsWhole(settings, changing: wanted.keys, editor)
+            }
+        }
+        try SettingsChange(keys: wanted.keys, outcome: outcome).print(asJSON: json)
+    }
+
+    private func parsedSettings() throws -> EnsembleSettings {
+        var wanted = EnsembleSettings()
+        for setting in settings {
+            guard let equals = setting.firstIndex(of: "=") else {
+                throw ValidationError("write each setting as key=value, as in acl.inherit=/")
+            }
+            let key = String(setting[..<equals]).trimmed
+            guard EnsembleSettings.allows(key) else { throw SettingsChange.foreignKey(key) }
+            guard wanted[key] == nil else { throw ValidationError("\(key) is given twice") }
+            wanted[key] = String(setting[equals...].dropFirst()).trimmed
+        }
+        return wanted
+    }
+
+    private static func checkQuotas(in wanted: EnsembleSettings, _ editor: EnsembleSettingsEditor)
+        throws
+    {
+        let enforcing = editor.members(defining: "enforceQuota")
+        guard wanted["enforceQuota"]?.lowercased() == "false", !enforcing.isEmpty else { return }
+        throw EnsembleSettingsEditor.Refusal(
+            description:
+                "enforceQuota holds while zoo.cfg of \(enforcing.names) sets it; remove it "
+                + "there, and run `aviary reload`")
+    }
+
+    /// Explains why one key of a file's tenant or grant cannot be changed on its own.
+    private static func checkIsWhole(
+        _ settings: EnsembleSettings, changing keys: [String], _ editor: EnsembleSettingsEditor
+    ) throws {
+        for key in keys where !SettingsListing.mergedKeys.contains(key) {
+            let prefix = key.split(separator: ".").dropLast().map { "\($0)." }.joined()
+            let required = ["identity", "path"].count { settings[prefix + $0] != nil }
+            let defining = editor.members(defining: prefix)
+            if required >= (key.hasPrefix("feed.") ? 2 : 1) || defining.isEmpty { continue }
+            throw EnsembleSettingsEditor.Refusal(
+                description:
+                    "\(prefix)* comes from zoo.cfg of \(defining.names), and the ensemble's "
+                    + "settings replace it only as a whole. Set all its keys at once; "
+                    + "`aviary config show` lists them")
+        }
+    }
+}
+
+struct UnsetConfigCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "unset",
+        abstract: "Remove settings of a running ensemble.",
+        discussion: """
+            All keys are removed together, or none is. A line in a member's zoo.cfg stays in force, so a \
+            key that only a file has is refused. The caller must be an administrator.
+
+            \(SettingsChange.jsonHelp)
+
+            Example:
+              aviary config unset tenant.jobs.watches --client-dir orders/clients/admin
+
+            \(SettingsChange.exitHelp)
+            """)
+
+    @Argument(help: ArgumentHelp("A key.", valueName: "key"))
+    var keys: [String]
+
+    @Flag(help: "Print one JSON object.")
+    var json = false
+
+    @OptionGroup var connection: AuthenticatedServers
+
+    func run() async throws {
+        let outcome = try await EnsembleSettingsEditor.run(connection) { editor in
+            try await editor.checkPermission()
+
+            // A leader that ignores the node may have stored any key, which must be removable.
+            let stored = try await editor.read()
+            for key in keys where stored[key] == nil { try Self.checkAbsent(key, editor) }
+
+            return try await editor.change { settings in
+                for key in keys { settings[key] = nil }
+            }
+        }
+        try SettingsChange(keys: Set(keys).sorted(), outcome: outcome).print(asJSON: json)
+    }
+
+    /// Refuses a key that is not in the node, if success would suggest that it no longer holds.
+    private static func checkAbsent(_ key: String, _ editor: EnsembleSettingsEditor) throws {
+        guard EnsembleSettings.allows(key) else { throw SettingsChange.foreignKey(key) }
+        guard EnsembleSettings.isWellFormed(key) else {
+            throw ValidationError(
+                "\(key) is not a key; name each one as `aviary config show` lists it")
+        }
+
+        let defining = editor.members.filter { $0.report?.file[key] != nil }
+        if defining.isEmpty { return }
+        throw EnsembleSettingsEditor.Refusal(
+            description: "\(key) comes from zoo.cfg of \(defining.names); remove it there, and run "
+                + "`aviary reload`")
+    }
+}
+
+/// The result of `set` or `unset`.
+private struct SettingsChange {
+    let keys: [String]
+    let outcome: EnsembleSettingsEditor.Outcome
+
+    static let jsonHelp =
+        "With --json there is one object: changed, settings (key, value, previous), notes, ignoring, "
+        + "unknown and warnings."
+    static let exitHelp =
+        "Exit status: 0 in force, with a warning for each member that could not be checked; 1 refused, "
+        + "and nothing has changed; 2 wrong usage, or the servers failed."
+
+    static func foreignKey(_ key: String) -> ValidationError {
+        ValidationError(
+            "\(key) is not a setting of the ensemble; those are \(EnsembleSettings.keyNames). "
+                + "Other keys belong in each zoo.cfg")
+    }
+
+    func print(asJSON: Bool) throws {
+        let output = Output()
+        if asJSON {
+            output.json(write)
+        } else {
+            for line in keys.map(line) + notes { output.line(Path.shown(Array(line.utf8))) }
+        }
+        try output.finish()
+    }
+
+    private func line(for key: String) -> String {
+        switch (outcome.before[key], outcome.after[key]) {
+        case (nil, nil): "\(key) was not set"
+        case (let old?, nil): "removed \(key)=\(old)"
+        case (nil, let new?): "set \(key)=\(new)"
+        case (let old?, let new?):
+            old == new ? "\(key)=\(new) was set already" : "set \(key)=\(new), in place of \(old)"
+        }
+    }
+
+    /// What the members' files add to these keys, or lose to them.
+    private var notes: [String] {
+        var notes: [String] = []
+        for key in keys {
+            let adding = outcome.members.filter { $0.report?.file[key] != nil }
+            if !adding.isEmpty {
+                notes.append("note: zoo.cfg of \(adding.names) sets \(key), which is in force")
+            }
+        }
+
+        let overridden = outcome.members.filter { $0.report?.overridden.keys.isEmpty == false }
+        if !overridden.isEmpty {
+            notes.append(
+                "note: the ensemble's settings override lines in zoo.cfg of \(overridden.names); "
+                    + "`aviary config show` lists them")
+        }
+        return notes
+    }
+
+    private func write(to json: inout JSONWriter) {
+        json.beginObject()
+        json.add("changed", outcome.isChanged)
+        json.beginArray("settings")
+        for key in keys {
+            json.beginObject()
+            json.add("key", key)
+            if let new = outcome.after[key] {
+                json.add("value", new)
+            } else {
+                json.addNull("value")
+            }
+            if let old = outcome.before[key] {
+                json.add("previous", old)
+            } else {
+                json.addNull("previous")
+            }
+            json.endObject()
+        }
+        json.endArray()
+        json.add("notes", notes)
+        outcome.members.write(to: &json)
+        json.endObject()
+    }
+}

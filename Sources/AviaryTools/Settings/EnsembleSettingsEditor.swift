@@ -1,0 +1,213 @@
+import AviaryClient
+import AviaryCommandLine
+import AviaryConfiguration
+import AviaryCore
+import AviaryDoctor
+import AviarySystem
+import AviaryWire
+
+/// Reads and changes the settings in the ensemble's node, for `aviary config` and `aviary tenant`.
+struct EnsembleSettingsEditor: Sendable {
+    /// A reason not to write, including the remedy.
+    struct Refusal: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    struct Outcome: Sendable {
+        let before: EnsembleSettings
+        let after: EnsembleSettings
+        /// The members' answers after the change.
+        let members: [SettingsMember]
+
+        var isChanged: Bool { before != after }
+    }
+
+    /// A session without a chroot.
+    let zk: ZooKeeper
+    let probe: ServerProbe
+    private let survey: SettingsSurvey
+
+    /// Every member, as it answered when the command began.
+    var members: [SettingsMember] { survey.members }
+
+    private static let retryLimit = Duration.seconds(30)
+    private static let pollInterval = Duration.milliseconds(50)
+    /// Longer than a member that has lost its leader goes on serving.
+    private static let lagLimit = Duration.seconds(15)
+
+    /// Surveys the members, and runs `body` in a session.
+    ///
+    /// - Parameter words: further four letter words to ask each member.
+    /// - Throws: an exit code, after printing the reason: 1 for a `Refusal` or invalid settings.
+    static func run<Result: Sendable>(
+        _ connection: AuthenticatedServers, asking words: [String] = [],
+        _ body: (EnsembleSettingsEditor) async throws -> Result
+    ) async throws -> Result {
+        do {
+            var probe = try ServerProbe(connection)
+            probe.bypassesWhitelist = true
+            let survey = try await SettingsSurvey(probe, asking: words)
+
+            // A silent server would hold up the session for seconds.
+            var options = try connection.options()
+            options.server = survey.servingHosts.map(\.description).joined(separator: ",")
+            return try await options.withSession { zk in
+                try await body(EnsembleSettingsEditor(zk: zk, probe: probe, survey: survey))
+            }
+        } catch let refusal as Refusal {
+            throw ToolExit.found(refusal.description)
+        } catch let error as ConfigurationError {
+            throw ToolExit.found(error.reason)
+        } catch {
+            throw ToolExit.unusable(because: error)
+        }
+    }
+
+    /// The committed settings; empty if there is no node.
+    func read() async throws -> EnsembleSettings {
+        try await retrying { try await stored().settings }
+    }
+
+    /// Asks the leader with a write that fails after the check of the caller, and so changes nothing.
+    func checkPermission() async throws {
+        try await retrying {
+            do throws(ClientError) {
+                if try await stored().stat != nil {
+                    try await zk.setData(EnsembleSettings.path, [], version: .max)
+                } else {
+                    var trial = Multi()
+                    _ = trial.create(EnsembleSettings.path, [], acl: EnsembleSettings.acl)
+                    trial.check(EnsembleSettings.path, version: .max)
+                    _ = try await zk.multi(trial)
+                }
+            } catch {
+                if error.refusal == .noAuth { throw await notAnAdministrator() }
+                if !Self.isConflict(error) { throw error }
+            }
+        }
+    }
+
+    /// Refuses while a member is known to ignore the node, since the settings would depend on who leads.
+    func checkSupport() throws {
+        let ignoring = members.filter(\.ignoresNode)
+        if ignoring.isEmpty { return }
+        throw Refusal(
+            description:
+                "\(ignoring.names) would ignore the ensemble's settings, as Apache and Aviary 1.1 do. "
+                + "Upgrade every member first; until then, write the keys into each zoo.cfg")
+    }
+
+    /// Stores the result of `edit`, and waits until the members that serve have applied it.
+    ///
+    /// - Parameter edit: runs again after a concurrent change or a lost connection, so it must be idempotent.
+    @discardableResult
+    func change(_ edit: (inout EnsembleSettings) throws -> Void) async throws -> Outcome {
+        // A write whose reply was lost may have succeeded, and the next attempt then finds nothing to do.
+        var beforeLostWrite: EnsembleSettings?
+
+        let (before, after, zxid) = try await retrying {
+            let (current, stat) = try await stored()
+            var next = current
+            try edit(&next)
+            if next == current { return (beforeLostWrite ?? current, next, stat?.mzxid ?? .zero) }
+
+            try next.validate()
+            do throws(ClientError) {
+                return (current, next, try await write(next, replacing: stat))
+            } catch {
+                if error.outcome == .unknown { beforeLostWrite = current }
+                throw await explained(error)
+            }
+        }
+        return Outcome(before: before, after: after, members: try await members(applying: zxid))
+    }
+
+    /// The members whose `zoo.cfg` has a key with this prefix, such as `tenant.billing.`.
+    func members(defining prefix: String) -> [SettingsMember] {
+        members.filter { $0.report?.fileDefines(prefix: prefix) == true }
+    }
+
+    private func stored() async throws(ClientError) -> (settings: EnsembleSettings, stat: Stat?) {
+        try await zk.sync()
+        do {
+            let node = try await zk.getData(EnsembleSettings.path)
+            return (EnsembleSettings(stored: node.data), node.stat)
+        } catch {
+            guard error.refusal == .noNode else { throw error }
+            return (EnsembleSettings(), nil)
+        }
+    }
+
+    /// The node stays even if it is empty. A new one would repeat its versions, and so hide a concurrent change.
+    private func write(_ settings: EnsembleSettings, replacing stat: Stat?)
+        async throws(ClientError) -> Zxid
+    {
+        let data = Array(settings.text.utf8)
+        if let stat {
+            return try await zk.setData(EnsembleSettings.path, data, version: stat.version).mzxid
+        }
+        return try await zk.create(EnsembleSettings.path, data, acl: EnsembleSettings.acl).stat
+            .mzxid
+    }
+
+    private func members(applying zxid: Zxid) async throws -> [SettingsMember] {
+        let deadline = ContinuousClock.now + Self.lagLimit
+        var survey = survey
+        var lagging: [SettingsMember] { survey.members.filter { $0.lags(behind: zxid) } }
+
+        await survey.refresh(lagging)
+        while !lagging.isEmpty {
+            guard ContinuousClock.now < deadline else {
+                throw ToolExit.unusable(
+                    "the settings are stored, but not yet in force on \(lagging.names); "
+                        + "`aviary doctor` shows why")
+            }
+            try await Task.sleep(for: Self.pollInterval)
+            await survey.refresh(lagging)
+        }
+
+        for warning in survey.members.flatMap(\.warnings) {
+            writeToStandardError("aviary: warning: \(warning)\n")
+        }
+        return survey.members
+    }
+
+    private func explained(_ error: ClientError) async -> any Error {
+        switch error.refusal {
+        case .noAuth: await notAnAdministrator()
+        case .badArguments:
+            Refusal(
+                description:
+                    "the leader refused the settings: they block an administrator, or have too many "
+                    + "tenants together with its zoo.cfg")
+        default: error
+        }
+    }
+
+    private func notAnAdministrator() async -> Refusal {
+        let own = ((try? await zk.whoAmI()) ?? []).map(\.redactedText)
+        return Refusal(
+            description: "only administrators may change the ensemble's settings, and the server "
+                + "sees \(own.joined(separator: " and ")). Check the login, use a superuser's, or add "
+                + "this one to administrators in every zoo.cfg")
+    }
+
+    /// Whether another client has written the node since it was read.
+    private static func isConflict(_ error: ClientError) -> Bool {
+        [.badVersion, .nodeExists, .noNode].contains(error.refusal)
+    }
+
+    private func retrying<Result>(_ body: () async throws -> Result) async throws -> Result {
+        let deadline = ContinuousClock.now + Self.retryLimit
+        while true {
+            do {
+                return try await body()
+            } catch let error as ClientError {
+                let isTransient =
+                    Self.isConflict(error) || [.connectionLost, .timedOut].contains(error.code)
+                guard isTransient, ContinuousClock.now < deadline else { throw error }
+                try await Task.sleep(for: Self.pollInterval * Double.random(in: 0...1))
+            }
+        }
+    }
+}
