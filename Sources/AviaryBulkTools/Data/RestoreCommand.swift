@@ -1,5 +1,6 @@
 import ArgumentParser
 import AviaryCommandLine
+import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
 import AviarySystem
@@ -33,11 +34,13 @@ struct RestoreCommand: ParsableCommand {
             --keep-zxid for inspection. A subtree never keeps sessions.
 
             A member starts with the list that `aviary data set-aside` has kept, or else with the \
-            backup's, if its zoo.cfg is an older one of the same ensemble. The output names them.
+            backup's, if its zoo.cfg is an older one of the same ensemble. The output names them. \
+            It also lists the ensemble's settings as of that transaction, which the servers will enforce. \
+            A subtree keeps none.
 
             With --json there is one object: directory, written, snapshot (what it began with), \
             replayed, lastZxid, lastTime (if a log has it), toTime (as it was understood), exact (with toTime), epoch (null with --keep-zxid), nodes, ephemerals, containers, ttls, \
-            dataBytes, sessions, digest, droppedSessions, droppedEphemerals, epochs, inSync, notes, advice, and members if known.
+            dataBytes, sessions, digest, droppedSessions, droppedEphemerals, epochs, inSync, settings, notes, advice, and members if known.
 
             Examples:
               aviary restore /backup/2026-11-21 /var/lib/aviary
@@ -167,6 +170,7 @@ struct RestoreCommand: ParsableCommand {
                 restoration, tree.snapshot, last, time, epoch, members, epochFiles: epochs)
             result.freshness = try BackupFreshness(last: last, snapshots: files, logs: logs)
             result.isExact = chosen.isExact
+            result.settings = tree.ensembleSettings
             report(result, output)
             if !json, !dryRun {
                 output.line(output.good("restored \(backup) into \(server.dataDir)"))
@@ -213,6 +217,7 @@ struct RestoreCommand: ParsableCommand {
         let notes: [String]
         var freshness: BackupFreshness?
         var isExact = true
+        var settings = EnsembleSettings()
 
         init(
             _ restoration: Restoration, _ snapshot: TreeSnapshot, _ last: Zxid, _ time: Timestamp?,
@@ -228,6 +233,8 @@ struct RestoreCommand: ParsableCommand {
             summary = TreeSummary(snapshot)
             notes = restoration.recovery.notes + members.notes
         }
+
+        var settingLines: [String] { settings.keys.map { "\($0)=\(settings[$0] ?? "")" } }
     }
 
     private func report(_ result: Result, _ output: Output) {
@@ -252,6 +259,10 @@ struct RestoreCommand: ParsableCommand {
         if let members = result.members.members {
             output.line("  members    \(members.ids.listed), \(result.members.origin)")
         }
+        for line in result.settingLines {
+            output.line("  setting    \(Path.shown(Array(line.utf8)))")
+        }
+        if result.settingLines.isEmpty { output.line("  settings   only those in zoo.cfg") }
         if subtree != nil || endsSessions {
             output.line(
                 "  dropped    \(Words.count(restoration.droppedEphemerals, "ephemeral node")), "
@@ -286,9 +297,18 @@ struct RestoreCommand: ParsableCommand {
         json.add("droppedEphemerals", restoration.droppedEphemerals)
         json.add("epochs", result.epochFiles)
         result.freshness?.write(to: &json, withTime: false)
+        json.add("settings", result.settingLines)
         json.add("notes", result.notes)
         json.add("advice", Self.advice)
         if let members = result.members.members { json.add("members", members.ids) }
         json.endObject()
+    }
+}
+
+extension DataTree {
+    /// The settings that a server with this tree takes from it.
+    fileprivate var ensembleSettings: EnsembleSettings {
+        let stored = find(EnsembleSettings.path).flatMap { data(of: $0) }
+        return EnsembleSettings(stored: stored ?? []).usable
     }
 }

@@ -14,7 +14,7 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
         discussion: """
             Creates the nodes that are missing, with their data, data versions, ACLs and times to live, and reads \
             them back. Existing nodes that differ are kept, unless --overwrite is given. Nothing is \
-            deleted. Ephemeral nodes and quotas are not restored, and ACL versions and zxids start again. \
+            deleted. Ephemeral nodes, quotas and the ensemble's settings are not restored, and ACL versions and zxids start again. \
             The change is not atomic: after an interruption, run the same command again.
 
             If the source lacks the path, the error gives the command for the point before the last \
