@@ -45,20 +45,19 @@ struct IsolationKeyTests {
         #expect(error.description.contains(message), "\(error)")
     }
 
-    @Test func `a reload changes none of the keys, and names those that differ`() throws {
+    @Test func `a reload applies acl.inherit, and only names the secret's keys`() throws {
         var running = try parse(
             "acl.inherit=/a", "sessionSecret.file=/s", "sessionSecret.step=accept"
         ).configuration
-        let before = running
+        let expected = try parse(
+            "acl.inherit=/b", "sessionSecret.file=/s", "sessionSecret.step=accept"
+        ).configuration
         let edited = try parse(
             "acl.inherit=/b", "sessionSecret.file=/t", "sessionSecret.step=issue"
         ).configuration
 
-        #expect(
-            running.reload(from: edited) == [
-                "acl.inherit", "sessionSecret.file", "sessionSecret.step",
-            ])
-        #expect(running == before)
+        #expect(running.reload(from: edited) == ["sessionSecret.file", "sessionSecret.step"])
+        #expect(running == expected)
     }
 
     /// From `printf '\\1\\200\\0\\0\\0\\0\\0\\52' | openssl dgst -sha256 -hmac SECRET`.

@@ -10,7 +10,8 @@ GROUPS = {
     "ensembles": """campaign_interrupts disk distances ensemble ensemble_faults ensemble_mixed ensemble_modes failover
         guarantees health healing histories interop large_and_slow large_site lost_data lost_sessions membership
         mixed_bulk_load mixed_checker observers reconfig releases repair roundtrip short_campaigns slow_disks
-        smoke torture_checkers torture_clients drain release_comparison seeds_campaign session_secrets""",
+        smoke torture_checkers torture_clients drain release_comparison seeds_campaign session_secrets
+        ensemble_settings""",
     "tls": """certificate_commands certificate_files chains exposure herds init init_clients lifecycle member_security
         client_addresses client_expiry tls_clients tls_records isolation""",
     "kerberos": "kerberos kerberos_members login_files",
