@@ -51,6 +51,16 @@ struct SimulationTests {
         #expect(statistics[.takeoversRefused] > 0)
     }
 
+    @Test func `members enforce the settings that clients change through faults`() {
+        var statistics = SimulationStatistics()
+        for seed in stride(from: 100_000_019 as UInt64, to: 100_000_103, by: 14) {
+            let outcome = Simulator(seed: seed).run()
+            #expect(outcome.violation == nil, "seed \(seed)")
+            statistics.add(outcome.statistics)
+        }
+        #expect(statistics[.settingsApplied] > 20)
+    }
+
     @Test func `a lineage that the leader has lost hides no missing log on a follower`() {
         #expect(Simulator(seed: 300_005_695).run().violation == nil)
     }

@@ -97,6 +97,7 @@ package struct SimulationStatistics: Hashable, Sendable {
         case connectionsHeld
         case requestsResubmitted
         case aclsInherited
+        case settingsApplied
         /// Attempts to resume another client's session.
         case takeoversRefused
 

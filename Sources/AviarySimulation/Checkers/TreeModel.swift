@@ -201,6 +201,9 @@ struct TreeModel {
     }
 
     private mutating func checkACL(of create: CreateTxn, _ header: TxnHeader) -> Objection? {
+        // The leader chooses that node's ACL.
+        if create.path == ReservedPath.settings { return nil }
+
         // Only Keeper's creates are parts of a multi, and they have the default ACL.
         let requested =
             header.type == .multi ? ACL.openToAll : SimulatedACLs.requested(with: create.data ?? [])

@@ -62,6 +62,8 @@ package struct Violation: Hashable, Sendable {
         case refusedOnlyIfEnded = "RefusedOnlyIfEnded"
         /// With `acl.inherit`, a create has its parent's ACL exactly where it asked for the default.
         case aclsAreInherited = "ACLsAreInherited"
+        /// A member enforces the settings in its tree, and those are valid.
+        case settingsAreTheNode = "SettingsAreTheNode"
         /// No client resumes a session without its password.
         case sessionsNeedTheirPassword = "SessionsNeedTheirPassword"
         /// A stream of the change feed delivers the committed history without a gap, or an error.

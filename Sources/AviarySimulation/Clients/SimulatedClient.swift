@@ -83,6 +83,7 @@ final class SimulatedClient {
     /// A random request.
     func makeRequest() -> ClientOperation.Request {
         if let request = makeCountedRequest() { return request }
+        if knobs.changesSettings, random.below(6) == 0 { return makeSettingsRequest() }
         if hasExtensions, random.below(2) == 0 { return makeKeeperRequest() }
         if knobs.reconfigures, knobs.reconfiguresAtRandom, random.below(25) == 0 {
             return makeReconfiguration()

@@ -375,7 +375,8 @@ extension Simulator {
             var count = 0
             while let node = walk.next() {
                 let path = Path(walk.path)
-                if path.bytes.isEmpty || ReservedPath.covers(path) { continue }
+                let isOfServer = ReservedPath.covers(path) && path != ReservedPath.settings
+                if path.bytes.isEmpty || isOfServer { continue }
                 count += 1
                 let expected = history.model.node(path, at: history.last)
                 if expected?.data != node.data

@@ -22,6 +22,8 @@ package struct Knobs: Sendable {
     var runBytes = 1
     /// Whether members have `acl.inherit`, and clients create some nodes with other ACLs.
     var inheritsACLs = false
+    /// Whether clients are administrators, and change the ensemble's settings.
+    var changesSettings = false
     /// How far the members have come with a session secret: 0 without one, 1 to 3 on the way to
     /// `accept`, `issue` and `require`, and 4 once all require it. Clients then try each other's sessions.
     var secretStage = 0
@@ -328,6 +330,7 @@ package struct Knobs: Sendable {
     mutating func drawIsolation(seed: UInt64) {
         guard seed % 7 == 0 else { return }
         inheritsACLs = true
+        changesSettings = seed % 14 == 7
         secretStage = 1 + Int(seed / 14 % 4)
     }
 

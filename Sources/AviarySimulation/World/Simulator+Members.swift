@@ -23,7 +23,12 @@ extension Simulator {
             note("\(member.id) starts with \(server.last), has to have \(durable)")
             judgeDamage(of: server)
             checker.recovered(server.last, committed: server.core.logSummary.committed, by: index)
-            step(server) { core, now, effects in core.step(.started, at: now, into: &effects) }
+            step(server) { core, now, effects in
+                if knobs.changesSettings {
+                    core.adopt(SimulatedSettings(file: member.settings), into: &effects)
+                }
+                core.step(.started, at: now, into: &effects)
+            }
         } catch {
             guard member.disk.operationsLeft != nil, error.code == .failed else {
                 fail(.recovery, "\(member.id) does not start: \(error.message)")
@@ -220,6 +225,7 @@ extension Simulator {
             note("\(member.id) is \(role), was \(before); its tree is at \(server.last)")
         }
         server.core.checkProtocolInvariants()
+        if knobs.changesSettings { checkSettings(of: server) }
         file(server, wasLeading: before == .leading)
         observe(server, before)
         setTimer(server)
@@ -279,6 +285,7 @@ extension Simulator {
             server.silenceAtExpiry[session] = silence(of: session, at: server)
         case .connectionEnded(let ended) where ended.end.isWrongPassword:
             statistics[.takeoversRefused] += 1
+        case .settingsApplied(_, let isNodeNew): if isNodeNew { statistics[.settingsApplied] += 1 }
         case .treeFull: statistics[.fullTrees] += 1
         case .quorum(let report):
             note("\(id) reports \(report)")
@@ -291,7 +298,7 @@ extension Simulator {
         case .quotaExceeded, .roleChanged, .sequenceNumbers, .connectionEnded,
             .audited, .treeChanged, .loginFailed, .kerberosToken, .multiReadRefused,
             .extensionsBlocked, .supportersChanged, .drainIncomplete, .endingSessions,
-            .topLevelNodeRefused, .settingsApplied:
+            .topLevelNodeRefused:
             break
         }
     }
