@@ -58,6 +58,9 @@ package struct ClientEncryption: ParsableArguments {
 
     package init() {}
 
+    /// The client directory from the option or the environment; nil if there is none.
+    package var directoryPath: String? { directory?.path }
+
     // MARK: Servers
 
     /// The connect string: `given`, or else `AVIARY_SERVER`, the client directory's servers or

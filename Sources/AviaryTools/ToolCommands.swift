@@ -4,7 +4,8 @@ import AviaryBulkTools
 /// The subcommands of `aviary` that need no server, in the groups of `aviary --help`.
 package enum ToolCommands {
     package static let setup = CommandGroup(
-        name: "Setup", subcommands: [InitCommand.self, CertificatesCommand.self])
+        name: "Setup",
+        subcommands: [InitCommand.self, CertificatesCommand.self, TenantCommand.self])
     package static let coordination = CommandGroup(
         name: "Coordination",
         subcommands: [LockCommand.self, ElectCommand.self, MembersCommand.self])

@@ -19,7 +19,7 @@ GROUPS = {
         crash_reports backup_service doctor doctor_healthy emergencies first_commands jobs shell_values
         keeper_move locks migrate operations previews process recovery_tools restore server_program shell shell_editor
         all_clear startup_check tools top transfer tree preloads address_passwords undo member_states
-        isolation_tools missing_data""",
+        isolation_tools missing_data tenant_commands""",
     "console": "console console_* http_limits monitoring prometheus",
     "chart": "chart container kubernetes kubernetes_*",
     "examples": "example_libraries example_systems examples fault_matrix midonet midonet_* opennetvm_frames",
@@ -60,7 +60,7 @@ NOT_IN_CI = """administrators.Rebinding administrators.Sites.test_image administ
     client_addresses.MoveToTLS client_addresses.WithoutTLS
     midonet_vtep isolation.Control isolation.Ensembles isolation.Inheritance isolation_tools
     session_secrets.Configuration session_secrets.DifferingKeys session_secrets.Newcomers
-    session_secrets.RollingRestarts crowds.Large*"""
+    session_secrets.RollingRestarts crowds.Large* tenant_commands.Large tenant_commands.Variations"""
 
 MARKERS = {
     **dict.fromkeys(GROUPS, "a group of live tests"),

@@ -37,7 +37,8 @@ struct EnsembleGrowth {
             if !report.access.inheritance.paths.isEmpty, !report.access.inherits(for: client) {
                 report.notes.append(
                     "acl.inherit does not cover \(client), so its nodes would be open to every client; "
-                        + "first set acl.inherit=/ on all members, as tenants.md describes")
+                        + "unless you have done so, first run aviary config set acl.inherit=/ on the ensemble"
+                )
             }
         }
         return report
@@ -50,7 +51,8 @@ struct EnsembleGrowth {
             return "\(client) is there already, and keeps its certificate"
         }
         return "\(client) is there already, but is revoked; to let it back in, run: "
-            + "aviary certificates renew \(ensemble.path) \(client)"
+            + "aviary certificates renew \(ensemble.path) \(client); after aviary tenant remove, use "
+            + "aviary tenant add instead"
     }
 
     private func addServers(_ hosts: String, to report: inout InitReport) throws {

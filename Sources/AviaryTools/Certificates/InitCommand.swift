@@ -33,7 +33,7 @@ package struct InitCommand: AsyncParsableCommand {
               aviary init orders --servers zk1,zk2,zk3 --at /etc/aviary --data-dir /var/lib/aviary
                   For the Debian package and its systemd unit.
               aviary init orders --servers zk4.example --clients reports
-                  One more server and client, later.
+                  One more server and client, later. For an application, see aviary tenant add.
               aviary init orders --for /etc/zookeeper/conf/zoo.cfg --clients app
                   Certificates for an existing ensemble, Apache's too, and the steps to TLS \
             without downtime.

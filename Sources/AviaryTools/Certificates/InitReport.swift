@@ -79,13 +79,31 @@ struct InitReport {
         }
         if kind == .new || kind == .existing { return }
         printClients(output)
-        let grants = clients.compactMap { client in
-            access.subtree(of: client).map { ($0, identity(of: client)) }
+        printSubtrees(output)
+    }
+
+    private func printSubtrees(_ output: Output) {
+        let owners = clients.compactMap { client in access.subtree(of: client).map { (client, $0) }
         }
-        if !grants.isEmpty { output.line(output.bold("Give each its subtree")) }
-        for (path, owner) in grants {
-            output.line("  aviary shell \(asAdministrator) create \(path) '' \(owner):cdrwa")
+        if !owners.isEmpty { output.line(output.bold("Give each its subtree")) }
+
+        // Where no ACLs are inherited, members may be Apache's, and `tenant add` would refuse.
+        for (client, path) in owners {
+            output.line(
+                access.inherits(for: client)
+                    ? "  \(tenantCommand(client))"
+                    : "  aviary shell \(asAdministrator) create \(path) '' \(identity(of: client)):cdrwa"
+            )
         }
+        if clients.isEmpty { return }
+        output.line(
+            "On running Aviary servers, aviary tenant add alone issues a certificate, creates the subtree and sets limits."
+        )
+    }
+
+    private func tenantCommand(_ client: String) -> String {
+        let own = Words.forShell(folder(of: SecuredEnsemble.administrator))
+        return "aviary tenant add \(client) --client-dir \(own)"
     }
 
     private var asAdministrator: String {
@@ -109,6 +127,7 @@ struct InitReport {
         output.line("")
         output.line(output.bold("Keep \(root)/authority off the servers, and back it up"))
         output.line("  Anyone with the CAs' keys can act as any client or server. You need them to")
+        output.line("  add an application        \(tenantCommand("NAME"))")
         output.line("  add a server or client    aviary init \(root) --servers HOST --clients NAME")
         output.line("  renew or revoke           aviary certificates --help")
     }

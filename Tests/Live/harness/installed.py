@@ -198,7 +198,7 @@ class InstalledCase(DeploymentCase):
         for name in re.findall(r"(?m)^  orders/clients/(\S+\.pem)$", printed):
             os.replace(shutil.copy(self.orders / "clients" / name, self.deployed / "next"), self.deployed / name)
         if commands:
-            for line in re.findall(r"(?m)^  (aviary (?:ensemble|shell) .*)$", printed):
+            for line in re.findall(r"(?m)^  (aviary (?:ensemble|shell|tenant) .*)$", printed):
                 self.workstation.run(line)
         return targets
 

@@ -144,8 +144,7 @@ class Ensembles(SharingCase):
         self.ends(0, "ensemble", "transfer", len(self.members), *self.login())
         self.assertIs(member, self.wait_for_leader())
 
-        self.ends(0, "init", "orders", "--clients", "reports")
-        self.shell("create", "/reports", "", "x509:CN=reports,O=orders:cdrwa")
+        self.ends(0, "tenant", "add", "reports", *self.login())
         self.assert_isolated(first, self.launch(applications.Kazoo, "reports", [member]), [member])
 
         session = self.connect("app", self.members[0]).session

@@ -1,0 +1,83 @@
+import ArgumentParser
+import AviaryClient
+import AviaryCommandLine
+import AviaryConfiguration
+import AviaryCore
+import AviarySystem
+import AviaryText
+
+struct ListTenantsCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list",
+        abstract: "Show each tenant's use against its limits.",
+        discussion: """
+            A cell such as 12/50 is the use and the limit. Where a limit applies to each server, the \
+            use is that of the busiest one. Rates are measured for half a second. Nodes and bytes \
+            are counted only under a quota, and ? means that a figure could not be read.
+
+            Example:
+              aviary tenant list --client-dir orders/clients/admin
+
+            Exit status: 0 the tenants are listed; 2 wrong usage, or no server could be reached.
+            """)
+
+    @Flag(help: "One JSON object for each tenant.")
+    var json = false
+
+    @OptionGroup var connection: AuthenticatedServers
+
+    private static let measuringTime = Duration.milliseconds(500)
+
+    func run() async throws {
+        let earlier = try await EnsembleSettingsEditor.run(connection, asking: ["mntr"]) {
+            $0.members
+        }
+        try await Task.sleep(for: Self.measuringTime)
+        let uses = try await EnsembleSettingsEditor.run(connection, asking: ["mntr"]) { editor in
+            try await measure(since: earlier, editor)
+        }
+
+        let output = Output()
+        if json {
+            for use in uses { output.json { use.write(to: &$0) } }
+        } else if uses.isEmpty {
+            output.line("There are no tenants; aviary tenant add creates one.")
+        } else {
+            for line in TenantUse.table(of: uses).lines(emphasize: output.bold) {
+                output.line(line)
+            }
+        }
+        try output.finish()
+    }
+
+    private func measure(since earlier: [SettingsMember], _ editor: EnsembleSettingsEditor)
+        async throws
+        -> [TenantUse]
+    {
+        let stored = try await editor.read()
+        let names = try await editor.zk.tenantNames()
+        let files = editor.members.compactMap { $0.report?.file }
+        let blocked = Set(([stored] + files).flatMap(\.blockedIdentities))
+
+        var seen: Set<String> = []
+        let tenants = ([stored] + files).flatMap(\.tenants).filter { seen.insert($0.name).inserted }
+
+        let uses = await tenants.concurrentMap { tenant -> TenantUse in
+            var use = TenantUse(
+                tenant, name: names[tenant.name], before: earlier, now: editor.members)
+            use.isBlocked = tenant.identity.map { blocked.contains($0.settingText) } ?? false
+            return await use.addingQuota(editor.zk)
+        }
+
+        if uses.contains(where: \.isQuotaUnknown) {
+            writeToStandardError(
+                "aviary: warning: cannot read the quotas; log in as the superuser\n")
+        }
+        let silent = editor.members.filter { $0.metric("uptime") == nil || !$0.isKnown }
+        if !silent.isEmpty {
+            writeToStandardError(
+                "aviary: warning: the use and the zoo.cfg of \(silent.names) are unknown\n")
+        }
+        return uses.sorted { $0.name < $1.name }
+    }
+}

@@ -1,0 +1,123 @@
+import ArgumentParser
+import AviaryClient
+import AviaryCommandLine
+import AviaryConfiguration
+import AviaryCore
+import AviaryRecipes
+
+struct RemoveTenantCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "remove",
+        abstract: "Lock an application out, and delete its limits, its grant and its quota.",
+        discussion: """
+            Adds the tenant's identity to blockedIdentities. The members close its connections, and \
+            its sessions expire. If --client-dir lies in the directory from aviary init, the \
+            certificate is revoked too. The subtree and its ACLs stay.
+
+            "aviary tenant add" lets the application back in, with a new certificate.
+
+            Examples:
+              aviary tenant remove billing --client-dir orders/clients/admin
+              aviary tenant remove kafka --delete-data --auth digest:super:secret
+
+            \(TenantCommand.exitStatus)
+            """)
+
+    @Argument(help: "A tenant, or a client from aviary init.")
+    var name: String
+
+    @Flag(help: "Also delete its subtree, with all nodes below it.")
+    var deleteData = false
+
+    @OptionGroup var connection: AuthenticatedServers
+
+    func validate() throws { _ = try TenantName(argument: name) }
+
+    func run() async throws {
+        try await EnsembleSettingsEditor.run(connection) { editor in
+            let output = Output()
+            defer { output.flush() }
+            try await remove(with: editor, output)
+            try output.finish()
+        }
+    }
+
+    private func remove(with editor: EnsembleSettingsEditor, _ output: Output) async throws {
+        try await editor.checkPermission()
+        try editor.checkSupport()
+
+        let entry = TenantEntry(name: try await TenantName(argument: name).resolved(by: editor.zk))
+        let own = try TenantCertificate(of: entry.name, connection).flatMap { $0.exists ? $0 : nil }
+        let tenant = entry.tenant(in: try await editor.read())
+        let identity = tenant == nil ? own?.identity : tenant?.identity
+        try checkFiles(for: entry, identity, of: editor)
+
+        guard let identity, identity.canBeBlocked else {
+            let advice =
+                tenant == nil
+                ? "there is no tenant \(entry.name); aviary tenant list shows them"
+                : "the tenant \(entry.name) is not defined by a certificate or a SASL user, so it cannot be "
+                    + "locked out; to lift its limits, remove its keys with aviary config unset"
+            throw EnsembleSettingsEditor.Refusal(description: advice)
+        }
+
+        let certificate = own?.identity == identity ? own : nil
+        if let certificate {
+            try await SecuredEnsemble.consultServers(
+                of: certificate.ensemble.path, isOffline: false)
+        }
+        try await lockOut(entry, identity, with: editor)
+
+        let subtree = entry.name.subtree
+        output.line(output.bold("Removed the tenant \(entry.name)."))
+        output.line("\(identity.settingText) is blocked, and its sessions will expire.")
+        output.line(
+            deleteData ? "Deleted \(subtree)." : "\(subtree) keeps its nodes and their ACLs.")
+        if let certificate {
+            try certificate.revoke(reportingTo: output)
+        } else if identity.scheme == "x509" {
+            output.line("Its certificate was not revoked; do that with the CA that has issued it.")
+        }
+    }
+
+    private func lockOut(
+        _ entry: TenantEntry, _ identity: Identity, with editor: EnsembleSettingsEditor
+    ) async throws {
+        let (zk, subtree) = (editor.zk, entry.name.subtree)
+        let quota = TreeChange(zk: zk, task: "deleting the quota of \(subtree)") {
+            try await SubtreeQuota(subtree: subtree).delete(in: &$0, zk)
+        }
+        if deleteData { try await zk.requireSuperuser(for: "--delete-data") }
+        try await quota.rehearse()
+
+        // The application is blocked first, so that it never runs without its limits.
+        try await editor.change { settings in
+            if settings.blockedIdentities.contains(identity.settingText) { return }
+            settings.blockedIdentities.append(identity.settingText)
+        }
+        if deleteData { try await zk.deleteRecursively(subtree) }
+        try await quota.commit()
+
+        // The tenant's keys go last, so that a repeated command still finds the identity.
+        try await editor.change { settings in
+            settings.removeKeys(withPrefix: entry.prefix)
+            entry.withdrawFeed(from: identity, in: &settings)
+        }
+    }
+
+    private func checkFiles(
+        for entry: TenantEntry, _ identity: Identity?, of editor: EnsembleSettingsEditor
+    ) throws {
+        let defining = editor.members.filter { member in
+            member.fileTenants.contains {
+                $0.name == entry.name.key || identity != nil && $0.identity == identity
+            }
+        }
+        if defining.isEmpty { return }
+
+        throw EnsembleSettingsEditor.Refusal(
+            description:
+                "the zoo.cfg of \(defining.names) defines the tenant \(entry.name); remove "
+                + "those lines, run aviary reload, and repeat this command. Nothing was changed")
+    }
+}

@@ -1,0 +1,97 @@
+import AviaryClient
+import AviaryConfiguration
+import AviaryCore
+import AviaryDoctor
+import AviaryText
+
+/// The gaps that remain in a tenant's protection, each with the command that closes it.
+extension TenantAddition {
+    func notes(after closing: SubtreeCloser.Counts?) async throws -> [String] {
+        var notes = settingsNotes + (try await aclNotes())
+
+        if let count = closing?.published, count > 0 {
+            notes.append(
+                "an ACL of their own keeps an entry for world on \(Words.count(count, "node")); to "
+                    + "list them, run: \(command.connection.command("doctor", "--only open-nodes"))"
+            )
+        }
+        if let certificate, !certificate.isValid {
+            notes.append(
+                "its certificate is revoked; for a new one, run: aviary certificates renew "
+                    + "\(Words.forShell(certificate.ensemble.path)) clients/\(name)")
+        }
+        return notes
+    }
+
+    private var settingsNotes: [String] {
+        var notes: [String] = []
+        if !inheritsACLs {
+            notes.append(
+                "ACLs are not inherited, so new nodes below \(name.subtree) are open to every client; "
+                    + "run this, and then close those that exist with --close: "
+                    + command.connection.command("config set", "acl.inherit=/"))
+        }
+        if command.limits.setsQuota,
+            editor.members.contains(where: { $0.facts?.now.enforcesQuotas == false })
+        {
+            notes.append(
+                "quotas are not enforced; to enforce all hard quotas, run: "
+                    + command.connection.command("config set", "enforceQuota=true"))
+        }
+
+        let overridden = editor.members(defining: entry.prefix)
+        if !overridden.isEmpty {
+            notes.append(
+                "the lines \(entry.prefix)* in the zoo.cfg of \(overridden.names) no longer have an "
+                    + "effect; remove them")
+        }
+        return notes
+    }
+
+    private func aclNotes() async throws -> [String] {
+        var notes: [String] = []
+        if try await isChangeableByAll(.root) {
+            notes.append(
+                "the root is open, so any client can replace \(name.subtree) while it is empty; once no "
+                    + "application creates top-level nodes, run as the superuser: "
+                    + command.connection.command("shell", "setAcl / auth::cdrwa,world:anyone:r"))
+        }
+        if command.limits.setsQuota, try await isChangeableByAll(ReservedPath.quota) {
+            notes.append(
+                "any client can change the quotas; run as the superuser: "
+                    + command.connection.command("shell", "setAcl -R /zookeeper/quota auth::cdrwa"))
+        }
+
+        guard let acl = try await visibleACL(of: name.subtree) else { return notes }
+        if acl.isOpenToAll {
+            notes.append(
+                "\(name.subtree) exists, and is open to every client; once the application connects with "
+                    + "its identity, run: \(command.connection.command("tenant add", "\(name) --close"))"
+            )
+        } else if !acl.contains(where: { $0.identity == identity }) {
+            notes.append(
+                "\(name.subtree) exists, and its ACL does not name this identity; it stays "
+                    + Words.acl(acl.withoutHashes))
+        }
+        return notes
+    }
+
+    private func isChangeableByAll(_ path: Path) async throws -> Bool {
+        try await visibleACL(of: path)?.worldPermissions.isDisjoint(with: [
+            .create, .delete, .admin,
+        ])
+            == false
+    }
+
+    /// Nil if the caller may not read it. The node is then not open.
+    private func visibleACL(of path: Path) async throws -> [ACL]? {
+        do throws(ClientError) {
+            return try await editor.zk.retrying { () throws(ClientError) in
+                try await editor.zk.getACL(path).acl
+            }
+        } catch {
+            guard error.refusal == .noAuth else { throw error }
+            return nil
+        }
+    }
+}

@@ -1,0 +1,55 @@
+import AviaryClient
+import AviaryCore
+
+/// A transaction that is planned from the current tree, so that repeating it is safe.
+struct TreeChange {
+    let zk: ZooKeeper
+    /// What the writes do, as in "deleting the quota of /app".
+    let task: String
+    let plan: (inout Multi) async throws -> Void
+
+    /// The errors that mean that another client has changed these nodes since they were read.
+    private static let conflicts: [ZooKeeperError] = [.nodeExists, .noNode, .badVersion]
+
+    /// Lets the leader check the caller's rights, and changes nothing.
+    func rehearse() async throws {
+        try await repeating {
+            var writes = try await planned()
+            if writes.isEmpty { return }
+
+            // This last part always fails, so it undoes the others once they have passed.
+            writes.check(ReservedPath.config, version: .max)
+            do throws(ClientError) {
+                _ = try await zk.multi(writes)
+            } catch {
+                guard error.failedOperation == writes.count - 1 else { throw error }
+            }
+        }
+    }
+
+    func commit() async throws {
+        try await repeating {
+            let writes = try await planned()
+            if !writes.isEmpty { _ = try await zk.multi(writes) }
+        }
+    }
+
+    private func planned() async throws -> Multi {
+        try await zk.sync()
+        var writes = Multi()
+        try await plan(&writes)
+        return writes
+    }
+
+    private func repeating(_ body: () async throws -> Void) async throws {
+        var retry = Retry(zk)
+        while true {
+            do {
+                return try await body()
+            } catch let error as ClientError {
+                if error.refusal == .noAuth { throw try await zk.lackOfSuperuser(for: task) }
+                try await retry.wait(after: error, conflicts: Self.conflicts)
+            }
+        }
+    }
+}
