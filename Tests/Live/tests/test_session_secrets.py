@@ -155,10 +155,10 @@ class Configuration(OneServerCase):
         (self.server.directory / "a").write_text(SECRETS["b"])
         self.assertIn("absolute path", self.run_tool("config", "check", self.server.configuration).stderr)
 
-    def test_a_reload_lists_the_keys_and_applies_none(self):
+    def test_a_reload_applies_inheritance_and_only_lists_the_keys_of_the_secret(self):
         self.restart(NO_KEYS)
-        settings = [*Keys("require", "a", other="b").settings(self.folder), "acl.inherit=/"]
-        session_secrets.configure(self.server, *settings)
+        settings = Keys("require", "a", other="b").settings(self.folder)
+        session_secrets.configure(self.server, *settings, "acl.inherit=/")
         printed = self.ends(0, "reload", self.server.hosts, *SUPER)
         for line in settings:
             self.assertIn(line.partition("=")[0], printed.partition("need a restart")[2])
@@ -167,7 +167,7 @@ class Configuration(OneServerCase):
         self.assertEqual(derived_password(client.session[0]), client.session[1])
         client.create("/parent", acl=[(31, "ip", "127.0.0.1")])
         client.create("/parent/child")
-        self.assertEqual(rawclient.ANYONE, isolated.acls(client, "/parent")["/parent/child"])
+        self.assertEqual([(31, "ip", "127.0.0.1")], isolated.acls(client, "/parent")["/parent/child"])
 
 
 @only_aviary
