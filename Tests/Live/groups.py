@@ -16,7 +16,7 @@ GROUPS = {
         client_addresses client_expiry tls_clients tls_records isolation""",
     "kerberos": "kerberos kerberos_members login_files",
     "tools": """administrators audit aviary_cshell bench changes command_line configurations continuous_backup
-        crash_reports backup_service doctor doctor_healthy emergencies first_commands jobs shell_values
+        crash_reports backup_service doctor doctor_healthy emergencies first_commands jobs shell_values config_commands
         keeper_move locks migrate operations previews process recovery_tools restore server_program shell shell_editor
         all_clear startup_check tools top transfer tree preloads address_passwords undo member_states
         isolation_tools missing_data tenant_commands""",
