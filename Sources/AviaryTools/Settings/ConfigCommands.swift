@@ -238,7 +238,7 @@ private struct SettingsChange {
         }
 
         let overridden = outcome.members.filter { $0.report?.overridden.keys.isEmpty == false }
-        if !overridden.isEmpty {
+        if !overridden.isEmpty, !keys.allSatisfy(SettingsListing.mergedKeys.contains) {
             notes.append(
                 "note: the ensemble's settings override lines in zoo.cfg of \(overridden.names); "
                     + "`aviary config show` lists them")

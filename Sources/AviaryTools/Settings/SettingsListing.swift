@@ -81,7 +81,7 @@ struct SettingsListing {
         let heading =
             group.source == .file
             ? "From zoo.cfg of \(group.members.names):"
-            : "Overridden in zoo.cfg of \(group.members.names); delete these lines before you paste:"
+            : "Overridden in zoo.cfg of \(group.members.names); delete them there before you paste:"
         let lines = group.lines.text.split(separator: "\n").map { "#   \($0)\n" }
         return "# \(heading)\n" + lines.joined()
     }

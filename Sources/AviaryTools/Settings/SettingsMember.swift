@@ -29,16 +29,6 @@ struct SettingsMember: Sendable {
 
     var ignoresNode: Bool { facts?.now.ignoresEnsembleSettings == true }
 
-    /// The lines of its `zoo.cfg` that the node could hold too, including those that the node overrides.
-    var fileSettings: [String: String] {
-        guard let report else { return [:] }
-        var lines: [String: String] = [:]
-        for settings in [report.file, report.overridden] {
-            for key in settings.keys { lines[key] = settings[key] }
-        }
-        return lines
-    }
-
     /// Why the node's settings may not be in force on this member, as sentences.
     var warnings: [String] {
         if ignoresNode { return ["\(name) ignores the ensemble's settings"] }

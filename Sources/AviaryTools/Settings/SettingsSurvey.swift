@@ -21,6 +21,8 @@ struct SettingsSurvey: Sendable {
     /// How long to wait for a member, judging by the fastest one.
     private let patience: Duration
 
+    private var isMostlyKnown: Bool { members.count(where: \.isKnown) * 2 > members.count }
+
     /// - Parameter words: asked in addition to `srvr` and `conf`.
     /// - Throws: an exit code if no named server serves.
     init(_ probe: ServerProbe, asking words: [String]) async throws {
@@ -51,10 +53,21 @@ struct SettingsSurvey: Sendable {
 
         if first.facts.now.mode == .standalone {
             members = [SettingsMember(nil, facts: first.facts, at: first.endpoint)]
-        } else {
-            members = await find(try await locator(from: first), among: named, words)
-            await addRelayedAnswers(of: members.filter { !$0.isKnown && !$0.ignoresNode })
+            return
         }
+
+        let locator = try await locator(from: first)
+        members = await find(locator, among: named, words)
+
+        // A member that was silent at a named address has had its wait, if the others could be reached.
+        let silent = probe.hosts.filter { host in !named.contains { $0.endpoint.host == host } }
+        let waitedFor = locator.configuration.members.filter { member in
+            isMostlyKnown && locator.endpoints(of: member).contains { silent.contains($0.host) }
+        }
+        let missing = members.filter { member in
+            !member.isKnown && !member.ignoresNode && !waitedFor.contains { $0.id == member.id }
+        }
+        await addRelayedAnswers(of: missing)
     }
 
     /// Asks these members again, in the way in which each has answered before.
@@ -129,7 +142,6 @@ struct SettingsSurvey: Sendable {
         if wanted.isEmpty || !isSourceAviary { return }
 
         // The source waits for a silent member too. That is worth it only if most members are missing.
-        let isMostlyKnown = members.count(where: \.isKnown) * 2 > members.count
         let deadline = isMostlyKnown ? ContinuousClock.now + patience : nil
         let relays = await [source].gathering { [probe] in
             await MemberRelay(asking: $0, probe)
