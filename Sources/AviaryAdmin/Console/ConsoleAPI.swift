@@ -299,30 +299,8 @@ struct ConsoleAPI: Sendable {
                             ("paths", .array(paths.prefix(100).map { .string("\($0)") })),
                         ])
                     })
-            ), ("tenants", tenants),
+            ), ("tenants", TenantReport(monitor: monitor, principal: principal).json),
         ])
-    }
-
-    private var tenants: AdminJSON {
-        .array(
-            monitor.read { $0.tenantUsage }.map { tenant, usage in
-                .object([
-                    ("name", .string(tenant.name)), ("requests", .number(usage.requests)),
-                    ("bytes", .number(usage.bytes)), ("delayed", .number(usage.delayedRequests)),
-                    ("refused", .number(usage.refusals)),
-                    ("connections", .number(usage.connections)),
-                    ("watches", .number(usage.watches)),
-                    ("ephemerals", usage.ephemerals.map { .number($0) } ?? .null),
-                    (
-                        "limits",
-                        .object([
-                            ("connections", .number(tenant.connections)),
-                            ("watches", .number(tenant.watches)),
-                            ("ephemerals", .number(tenant.ephemerals)),
-                        ])
-                    ),
-                ])
-            })
     }
 
     func watches(for principal: AdminPrincipal) -> AdminJSON {

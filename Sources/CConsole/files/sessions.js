@@ -1,7 +1,7 @@
 import {ask, send} from '/console/api.js';
 import {confirm} from '/console/dialog.js';
 import {h, nodeLink, table} from '/console/dom.js';
-import {ago, count, visible} from '/console/format.js';
+import {ago, bytes, count, visible} from '/console/format.js';
 import {account, allow} from '/console/login.js';
 
 async function close(row) {
@@ -12,28 +12,57 @@ async function close(row) {
         'Close the session', () => send('close', {session: row.session}));
 }
 
-function tenantColumn(title, field) {
-    const text = (row) => [row[field] ?? 'unknown', ...row.limits[field] ? [row.limits[field]] : []]
-        .map((value) => value.toLocaleString('en')).join(' of ');
-    return {title, number: true, value: (row) => row[field], text};
+function tenantColumn(title, field, format = (value) => value.toLocaleString('en')) {
+    const text = (row) => {
+        const use = row[field] === null ? '–' : format(row[field]);
+        return row.limits[field] === null ? use : `${use} of ${format(row.limits[field])}`;
+    };
+    return {title, number: true, value: (row) => row[field] ?? -1, text};
 }
 
 const tenantColumns = [
     {title: 'Tenant', value: (row) => row.name},
-    tenantColumn('Requests', 'requests'), tenantColumn('Bytes', 'bytes'),
-    tenantColumn('Delayed', 'delayed'), tenantColumn('Refused', 'refused'),
+    tenantColumn('Requests/s', 'requestsPerSecond'), tenantColumn('Bytes/s', 'bytesPerSecond', bytes),
     tenantColumn('Connections', 'connections'), tenantColumn('Watches', 'watches'),
     tenantColumn('Ephemeral nodes', 'ephemerals'),
+    tenantColumn('Nodes', 'nodes'), tenantColumn('Data', 'dataBytes', bytes),
+    ...[['Delayed', 'delayed'], ['Refused', 'refused']].map(([title, field]) =>
+        ({title, number: true, value: (row) => row[field], text: (row) => row[field].toLocaleString('en')})),
 ];
+
+/** Adds each tenant's rates since the previous answer. They are null for a tenant that is new, or was reset. */
+function withRates(rows, previous, seconds) {
+    return rows.map((row) => {
+        const before = previous.get(row.name);
+        const rate = (field) =>
+            before && row[field] >= before[field] ? Math.round((row[field] - before[field]) / seconds) : null;
+        return {...row, requestsPerSecond: rate('requests'), bytesPerSecond: rate('bytes')};
+    });
+}
 
 function tenantTable(place) {
     let order = {column: 1, down: true};
-    return function draw(rows) {
-        const sort = (column) => {
-            order = {column, down: order.column === column && !order.down};
-            draw(rows);
-        };
-        if (rows.length > 0) place.replaceChildren(h('h2', {}, 'Tenants'), table(tenantColumns, rows, order, sort));
+    let rows = [];
+    let readAt = 0;
+
+    function sort(column) {
+        order = {column, down: order.column === column && !order.down};
+        draw();
+    }
+
+    function draw() {
+        if (rows.length === 0) return place.replaceChildren();
+        place.replaceChildren(h('h2', {}, 'Tenants'),
+            h('p', {class: 'lead'}, 'Use and limits on this server. Nodes and data need a quota, and only the leader '
+                + 'counts the ephemeral nodes of an identity.'),
+            table(tenantColumns, rows, order, sort));
+    }
+
+    return function update(tenants) {
+        const now = performance.now();
+        rows = withRates(tenants, new Map(rows.map((row) => [row.name, row])), Math.max(now - readAt, 1) / 1000);
+        readAt = now;
+        draw();
     };
 }
 

@@ -18,6 +18,18 @@ class Console(browser.Browser):
         self.open('tree', path='/none')
         self.wait_for('There is no such node.')
 
+    def test_a_tenant_s_use_is_shown_against_its_limits(self):
+        server = self.start('tenant.app.path=/app', 'tenant.app.requestsPerSecond=2000', 'tenant.app.ephemerals=7')
+        client = server.client(timeout_milliseconds=KEPT_MILLISECONDS)
+        client.create('/app')
+        client.create('/app/lock', flags=EPHEMERAL)
+        client.create('/zookeeper/quota/app')
+        client.create('/zookeeper/quota/app/zookeeper_limits', b'count=-1,bytes=-1=;byteHardLimit=-1;countHardLimit=50')
+        client.create('/zookeeper/quota/app/zookeeper_stats', b'count=0,bytes=0')
+        self.open('sessions')
+        for cell in ('1 of 7', '2 of 50', '0 of 2,000'):
+            self.wait_for(cell, 'td')
+
     def test_the_tree_follows_writes(self):
         client = self.start().client(timeout_milliseconds=KEPT_MILLISECONDS)
         self.open('tree')
