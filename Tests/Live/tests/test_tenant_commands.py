@@ -323,7 +323,8 @@ class Large(TenantCase):
                 print(re.search(r"Closed .*", self.timed("add", name, "--close"))[0])
 
         self.assertEqual(before, [application.state() for application in both])
-        self.shell("setAcl", "/", "auth::cdrwa,world:anyone:r")
+        for path in ("/", "/zookeeper"):
+            self.shell("setAcl", path, "auth::cdrwa,world:anyone:r")
         self.shell("setAcl", "/zookeeper/quota", "auth::cdrwa")
         self.catch_up()
         self.assertEqual([], self.lines("doctor", "--only", "open-nodes", *self.login()))
