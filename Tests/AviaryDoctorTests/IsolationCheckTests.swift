@@ -222,7 +222,10 @@ struct IsolationCheckTests {
     @Test func `config set is advised only if every member would follow it`() {
         let inheriting = Self.applied(0, file: ["acl.inherit": "/"])
         func advice(_ third: [String: String]) -> String {
-            Self.findings("acl-inheritance", [inheriting, inheriting, third]).first?.advice ?? ""
+            var facts = Self.facts([inheriting, inheriting, third])
+            facts.members[2].now.server["Zookeeper version"] = "3.9.5-aviary-1.1.0"
+            let checks = DoctorCheck.all.filter { $0.isNamed("acl-inheritance") }
+            return Diagnosis(facts, checks).findings.first?.advice ?? ""
         }
         #expect(advice(Self.applied(0)).contains("aviary config set"))
         #expect(advice([:]).hasPrefix("Write acl.inherit=/ into the zoo.cfg"))
