@@ -73,19 +73,29 @@ extension SecuredEnsemble {
         async throws -> Deployment
     {
         let ensemble = try open(directory)
-        let deployment = try await ensemble.deployment(isOffline: isOffline)
-        try runCommand { _ in try deployment.checkDirectoryIsCurrent(ensemble) }
-        for warning in deployment.warnings {
+        let deployment = try await ensemble.checkedDeployment(isOffline: isOffline)
+        // A rotation has stricter checks of its own.
+        if !isRotating { warn(of: deployment.differences(from: ensemble), in: directory) }
+        return deployment
+    }
+
+    /// Refuses a directory that is known to be outdated, and warns of the servers that cannot tell.
+    func checkedDeployment(isOffline: Bool) async throws -> Deployment {
+        let servers = try await deployment(isOffline: isOffline)
+        try Self.runCommand { _ in try servers.checkDirectoryIsCurrent(self) }
+        for warning in servers.warnings {
             writeToStandardError("aviary: \(warning); continuing without checking its files\n")
         }
-        // A rotation has stricter checks of its own.
-        for difference in isRotating ? [] : deployment.differences(from: ensemble) {
+        return servers
+    }
+
+    static func warn(of differences: [String], in directory: String) {
+        for difference in differences {
             writeToStandardError(
                 "aviary: warning: \(difference). Unless files remain to be copied, \(directory) is an outdated copy, "
                     + "which knows no later certificates or revocations; then use the current one instead\n"
             )
         }
-        return deployment
     }
 
     /// Renews the certificates. All new certificates are issued before any file is changed.

@@ -10,7 +10,8 @@ struct ShowConfigCommand: AsyncParsableCommand {
         abstract: "List the ensemble's settings, and where each comes from.",
         discussion: """
             Lists \(EnsembleSettings.keyNames), from the ensemble's node and from each member's \
-            zoo.cfg. The text can be pasted at the end of a zoo.cfg, so the files' own lines are comments.
+            zoo.cfg. The text can be pasted at the end of a zoo.cfg, also of Aviary 1.1, so the files' own \
+            lines and blockedIdentities are comments.
 
             With --json there is one object: settings (key, value, source and, for a file, members), \
             ignoring, unknown and warnings. The source is node, file, or overridden for a file's line that \
@@ -59,6 +60,9 @@ struct SetConfigCommand: AsyncParsableCommand {
             The command returns once every member that it can reach has applied them. The caller must be \
             an administrator, and no member may be known to ignore the settings.
 
+            A value replaces the earlier one, except that blockedIdentities adds to its list. To unblock \
+            an identity, use aviary config unset.
+
             \(SettingsChange.jsonHelp)
 
             Examples:
@@ -76,15 +80,21 @@ struct SetConfigCommand: AsyncParsableCommand {
 
     @OptionGroup var connection: AuthenticatedServers
 
+    func validate() throws { _ = try parsedSettings() }
+
     func run() async throws {
         let wanted = try parsedSettings()
         let outcome = try await EnsembleSettingsEditor.run(connection) { editor in
             try await editor.checkPermission()
             try editor.checkSupport()
             try Self.checkQuotas(in: wanted, editor)
+            try await editor.checkRecognizes(wanted.tenants.compactMap(\.identity))
 
             return try await editor.change { settings in
-                for key in wanted.keys { settings[key] = wanted[key] }
+                for key in wanted.keys where key != SettingsChange.blockedKey {
+                    settings[key] = wanted[key]
+                }
+                for identity in wanted.blockedIdentities { settings.block(identity) }
                 try Self.checkIsWhole(settings, changing: wanted.keys, editor)
             }
         }
@@ -98,9 +108,14 @@ struct SetConfigCommand: AsyncParsableCommand {
                 throw ValidationError("write each setting as key=value, as in acl.inherit=/")
             }
             let key = String(setting[..<equals]).trimmed
-            guard EnsembleSettings.allows(key) else { throw SettingsChange.foreignKey(key) }
+            guard EnsembleSettings.allows(key) else {
+                throw ValidationError(SettingsChange.foreignKey(key))
+            }
             guard wanted[key] == nil else { throw ValidationError("\(key) is given twice") }
             wanted[key] = String(setting[equals...].dropFirst()).trimmed
+        }
+        if wanted[SettingsChange.blockedKey] != nil, wanted.blockedIdentities.isEmpty {
+            throw ValidationError(SettingsChange.unblockingAdvice)
         }
         return wanted
     }
@@ -144,13 +159,16 @@ struct UnsetConfigCommand: AsyncParsableCommand {
 
             \(SettingsChange.jsonHelp)
 
-            Example:
+            blockedIdentities is not removed as a whole. Name each identity that you want to unblock.
+
+            Examples:
               aviary config unset tenant.jobs.watches --client-dir orders/clients/admin
+              aviary config unset blockedIdentities=sasl:app --auth digest:super:secret
 
             \(SettingsChange.exitHelp)
             """)
 
-    @Argument(help: ArgumentHelp("A key.", valueName: "key"))
+    @Argument(help: ArgumentHelp("A key, or blockedIdentities=IDENTITY.", valueName: "key"))
     var keys: [String]
 
     @Flag(help: "Print one JSON object.")
@@ -158,26 +176,69 @@ struct UnsetConfigCommand: AsyncParsableCommand {
 
     @OptionGroup var connection: AuthenticatedServers
 
+    private static let unblocking = SettingsChange.blockedKey + "="
+
+    private var wholeKeys: [String] { keys.filter { !$0.hasPrefix(Self.unblocking) } }
+
+    private var unblocked: [String] {
+        keys.filter { $0.hasPrefix(Self.unblocking) }.map {
+            String($0.dropFirst(Self.unblocking.count)).trimmed
+        }
+    }
+
+    func validate() throws {
+        var list = EnsembleSettings()
+        for identity in unblocked {
+            list[SettingsChange.blockedKey] = identity
+            if list.blockedIdentities != [identity] {
+                throw ValidationError(SettingsChange.unblockingAdvice)
+            }
+        }
+    }
+
     func run() async throws {
         let outcome = try await EnsembleSettingsEditor.run(connection) { editor in
             try await editor.checkPermission()
 
             // A leader that ignores the node may have stored any key, which must be removable.
             let stored = try await editor.read()
-            for key in keys where stored[key] == nil { try Self.checkAbsent(key, editor) }
+            for key in wholeKeys where stored[key] == nil { try Self.checkAbsent(key, editor) }
+            for identity in unblocked { try Self.checkFilesAdmit(identity, editor) }
 
             return try await editor.change { settings in
-                for key in keys { settings[key] = nil }
+                for identity in unblocked {
+                    settings.blockedIdentities.removeAll { $0 == identity }
+                }
+                if wholeKeys.contains(SettingsChange.blockedKey),
+                    !settings.blockedIdentities.isEmpty
+                {
+                    throw UsageError(SettingsChange.unblockingAdvice)
+                }
+                for key in wholeKeys { settings[key] = nil }
             }
         }
-        try SettingsChange(keys: Set(keys).sorted(), outcome: outcome).print(asJSON: json)
+
+        let changed = wholeKeys + (unblocked.isEmpty ? [] : [SettingsChange.blockedKey])
+        try SettingsChange(keys: Set(changed).sorted(), outcome: outcome).print(asJSON: json)
+    }
+
+    private static func checkFilesAdmit(_ identity: String, _ editor: EnsembleSettingsEditor) throws
+    {
+        let blocking = editor.members.filter {
+            $0.report?.file.blockedIdentities.contains(identity) == true
+        }
+        if blocking.isEmpty { return }
+        throw EnsembleSettingsEditor.Refusal(
+            description:
+                "zoo.cfg of \(blocking.names) blocks \(identity); remove it there, and run "
+                + "`aviary reload`")
     }
 
     /// Refuses a key that is not in the node, if success would suggest that it no longer holds.
     private static func checkAbsent(_ key: String, _ editor: EnsembleSettingsEditor) throws {
-        guard EnsembleSettings.allows(key) else { throw SettingsChange.foreignKey(key) }
+        guard EnsembleSettings.allows(key) else { throw UsageError(SettingsChange.foreignKey(key)) }
         guard EnsembleSettings.isWellFormed(key) else {
-            throw ValidationError(
+            throw UsageError(
                 "\(key) is not a key; name each one as `aviary config show` lists it")
         }
 
@@ -201,10 +262,14 @@ private struct SettingsChange {
         "Exit status: 0 in force, with a warning for each member that could not be checked; 1 refused, "
         + "and nothing has changed; 2 wrong usage, or the servers failed."
 
-    static func foreignKey(_ key: String) -> ValidationError {
-        ValidationError(
-            "\(key) is not a setting of the ensemble; those are \(EnsembleSettings.keyNames). "
-                + "Other keys belong in each zoo.cfg")
+    static let blockedKey = "blockedIdentities"
+    static let unblockingAdvice =
+        "identities are unblocked one at a time, as in `aviary config unset blockedIdentities=sasl:app`; "
+        + "`aviary config show` lists them"
+
+    static func foreignKey(_ key: String) -> String {
+        "\(key) is not a setting of the ensemble; those are \(EnsembleSettings.keyNames). "
+            + "Other keys belong in each zoo.cfg"
     }
 
     func print(asJSON: Bool) throws {
@@ -218,13 +283,23 @@ private struct SettingsChange {
     }
 
     private func line(for key: String) -> String {
-        switch (outcome.before[key], outcome.after[key]) {
+        if key == Self.blockedKey { return blockingLine }
+        return switch (outcome.before[key], outcome.after[key]) {
         case (nil, nil): "\(key) was not set"
         case (let old?, nil): "removed \(key)=\(old)"
         case (nil, let new?): "set \(key)=\(new)"
         case (let old?, let new?):
             old == new ? "\(key)=\(new) was set already" : "set \(key)=\(new), in place of \(old)"
         }
+    }
+
+    private var blockingLine: String {
+        let (old, new) = (outcome.before.blockedIdentities, outcome.after.blockedIdentities)
+        let changes =
+            new.filter { !old.contains($0) }.map { "blocked \($0)" }
+            + old.filter { !new.contains($0) }.map { "unblocked \($0)" }
+        if !changes.isEmpty { return changes.joined(separator: "; ") }
+        return "unchanged: \(Self.blockedKey)=\(new.joined(separator: ";"))"
     }
 
     /// What the members' files add to these keys, or lose to them.

@@ -97,6 +97,40 @@ struct EnsembleSettingsEditor: Sendable {
                 + "Upgrade every member first; until then, write the keys into each zoo.cfg")
     }
 
+    static let saslAdvice =
+        "add authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider to every "
+        + "zoo.cfg, and restart the members one at a time"
+
+    /// Whether the leader would count these identities' connections for their tenants.
+    ///
+    /// Tenants are matched like ACLs, which ignore SASL users without their provider, although those can
+    /// log in. So this offers the leader such an ACL, in a transaction that always fails.
+    func recognizes(_ identities: [Identity]) async throws -> Bool {
+        guard let user = identities.first(where: { $0.scheme == "sasl" }) else { return true }
+
+        var trial = Multi()
+        _ = trial.create(
+            ReservedPath.zookeeper / "trial", [], acl: [ACL(.all, user.scheme, user.id)])
+        trial.check(ReservedPath.config, version: .max)
+        return try await retrying {
+            do throws(ClientError) {
+                _ = try await zk.multi(trial)
+                return true
+            } catch {
+                guard error.failedOperation != nil else { throw error }
+                return error.refusal != .invalidACL
+            }
+        }
+    }
+
+    func checkRecognizes(_ identities: [Identity]) async throws {
+        if try await recognizes(identities) { return }
+        throw Refusal(
+            description:
+                "the servers apply neither limits nor ACLs to SASL users, even to those who can "
+                + "log in; \(Self.saslAdvice). Nothing was changed")
+    }
+
     /// Stores the result of `edit`, and waits until the members that serve have applied it.
     ///
     /// - Parameter edit: runs again after a concurrent change or a lost connection, so it must be idempotent.
@@ -116,7 +150,7 @@ struct EnsembleSettingsEditor: Sendable {
                 return (current, next, try await write(next, replacing: stat))
             } catch {
                 if error.outcome == .unknown { beforeLostWrite = current }
-                throw await explained(error)
+                throw await explained(error, changing: current, to: next)
             }
         }
         return Outcome(before: before, after: after, members: try await members(applying: zxid))
@@ -172,16 +206,32 @@ struct EnsembleSettingsEditor: Sendable {
         return survey.members
     }
 
-    private func explained(_ error: ClientError) async -> any Error {
-        switch error.refusal {
-        case .noAuth: await notAnAdministrator()
-        case .badArguments:
-            Refusal(
-                description:
-                    "the leader refused the settings: they block an administrator, or have too many "
-                    + "tenants together with its zoo.cfg")
-        default: error
+    private func explained(
+        _ error: ClientError, changing old: EnsembleSettings, to new: EnsembleSettings
+    ) async -> any Error {
+        if error.refusal == .noAuth { return await notAnAdministrator() }
+        guard error.refusal == .badArguments else { return error }
+
+        // The leader gives no reason. These two are all that `validate` cannot see.
+        var reasons: [String] = []
+        let added = new.blockedIdentities.filter { !old.blockedIdentities.contains($0) }
+        let suspects = added.isEmpty ? new.blockedIdentities : added
+        if !suspects.isEmpty {
+            reasons.append(
+                "\(suspects.joined(separator: " or ")) is an administrator, and cannot be blocked "
+                    + "while a zoo.cfg names it as one")
         }
+        let room = Tenant.maximumCount - new.tenants.count
+        let mayBeFull = members.contains {
+            $0.facts != nil && !$0.isKnown || $0.fileTenants.count > room
+        }
+        if mayBeFull || reasons.isEmpty {
+            reasons.append(
+                "there would be more than \(Tenant.maximumCount) tenants, with those of its zoo.cfg"
+            )
+        }
+        return Refusal(
+            description: "the leader refused the settings: " + reasons.joined(separator: "; or "))
     }
 
     private func notAnAdministrator() async -> Refusal {
@@ -209,5 +259,12 @@ struct EnsembleSettingsEditor: Sendable {
                 try await Task.sleep(for: Self.pollInterval * Double.random(in: 0...1))
             }
         }
+    }
+}
+
+extension EnsembleSettings {
+    /// Adds to `blockedIdentities`, and keeps the others blocked.
+    mutating func block(_ identity: String) {
+        if !blockedIdentities.contains(identity) { blockedIdentities.append(identity) }
     }
 }

@@ -36,8 +36,10 @@ struct SettingsListing {
         var pasted = node
         var paragraphs: [String] = []
 
+        pasted.blockedIdentities = []
+
         // The last line of a key wins in a file, so it must repeat the earlier one's value.
-        for key in Self.mergedKeys where node[key] != nil {
+        for key in Self.mergedKeys where pasted[key] != nil {
             let sharing = members.filter { $0.report?.file[key] != nil }
             if sharing.isEmpty { continue }
             var line = EnsembleSettings()
@@ -50,12 +52,22 @@ struct SettingsListing {
         if !pasted.keys.isEmpty {
             paragraphs.insert("# From the ensemble's settings:\n" + pasted.text, at: 0)
         }
+        if !node.blockedIdentities.isEmpty { paragraphs.append(blockingComment) }
         if node.keys.isEmpty { paragraphs.append("# The ensemble has no settings of its own.\n") }
 
         paragraphs += (groups(from: .file) + groups(from: .overridden)).map(Self.comment)
         let warnings = members.flatMap(\.warnings).map { "# Warning: \($0).\n" }
         if !warnings.isEmpty { paragraphs.append(warnings.joined()) }
         return paragraphs.joined(separator: "\n")
+    }
+
+    /// A comment, because the releases that need the pasted lines do not know this key.
+    private var blockingComment: String {
+        var line = EnsembleSettings()
+        line.blockedIdentities = node.blockedIdentities
+        return
+            "# From the ensemble's settings. Aviary 1.1 and Apache cannot block, so revoke these "
+            + "logins before you go back:\n#   " + line.text
     }
 
     func write(to json: inout JSONWriter) {
@@ -88,14 +100,10 @@ struct SettingsListing {
 
     private static func merged(_ key: String, _ sources: [EnsembleSettings]) -> String {
         let values = sources.compactMap { $0[key] }
-        switch key {
-        case "enforceQuota": return "\(values.contains { $0.lowercased() == "true" })"
-        case "acl.inherit":
-            let paths = values.flatMap { $0.split(separator: ",") }.map { Path(String($0).trimmed) }
-            return ACLInheritance(paths).text
-        default:
-            return Set(sources.flatMap(\.blockedIdentities)).sorted().joined(separator: ";")
-        }
+        if key == "enforceQuota" { return "\(values.contains { $0.lowercased() == "true" })" }
+
+        let paths = values.flatMap { $0.split(separator: ",") }.map { Path(String($0).trimmed) }
+        return ACLInheritance(paths).text
     }
 
     private func groups(from source: Source) -> [Group] {

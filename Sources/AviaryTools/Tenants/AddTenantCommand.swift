@@ -43,7 +43,7 @@ struct AddTenantCommand: AsyncParsableCommand {
     @Flag(
         help: ArgumentHelp(
             "Give it the nodes of its subtree that have the ACL world:anyone:cdrwa. "
-                + "Refused unless the application is connected with its identity."))
+                + "Needs the superuser, and the application must be connected with its identity."))
     var close = false
 
     @Flag(help: "One JSON object for scripts.")

@@ -57,7 +57,10 @@ struct ListTenantsCommand: AsyncParsableCommand {
         let stored = try await editor.read()
         let names = try await editor.zk.tenantNames()
         let files = editor.members.compactMap { $0.report?.file }
-        let blocked = Set(([stored] + files).flatMap(\.blockedIdentities))
+
+        // One member that ignores the node admits everybody.
+        let ignoring = editor.members.filter(\.ignoresNode)
+        let blocked = Set(ignoring.isEmpty ? ([stored] + files).flatMap(\.blockedIdentities) : [])
 
         var seen: Set<String> = []
         let tenants = ([stored] + files).flatMap(\.tenants).filter { seen.insert($0.name).inserted }
@@ -69,6 +72,17 @@ struct ListTenantsCommand: AsyncParsableCommand {
             return await use.addingQuota(editor.zk)
         }
 
+        if !ignoring.isEmpty {
+            writeToStandardError(
+                "aviary: warning: the ensemble's settings are ignored by \(ignoring.names), so nobody is "
+                    + "blocked there, and only the limits in zoo.cfg apply\n")
+        }
+        // A read-only server cannot be asked, and the list is still of use there.
+        if (try? await editor.recognizes(tenants.compactMap(\.identity))) == false {
+            writeToStandardError(
+                "aviary: warning: SASL users are neither counted nor limited; "
+                    + "\(EnsembleSettingsEditor.saslAdvice)\n")
+        }
         if uses.contains(where: \.isQuotaUnknown) {
             writeToStandardError(
                 "aviary: warning: cannot read the quotas; log in as the superuser\n")

@@ -46,7 +46,8 @@ struct RemoveTenantCommand: AsyncParsableCommand {
         try await editor.checkPermission()
         try editor.checkSupport()
 
-        let entry = TenantEntry(name: try await TenantName(argument: name).resolved(by: editor.zk))
+        let entry = TenantEntry(name: try TenantName(argument: name))
+        try await entry.name.checkOwnsKey(editor)
         let own = try TenantCertificate(of: entry.name, connection).flatMap { $0.exists ? $0 : nil }
         let tenant = entry.tenant(in: try await editor.read())
         let identity = tenant == nil ? own?.identity : tenant?.identity
@@ -62,17 +63,20 @@ struct RemoveTenantCommand: AsyncParsableCommand {
         }
 
         let certificate = own?.identity == identity ? own : nil
-        if let certificate {
-            try await SecuredEnsemble.consultServers(
-                of: certificate.ensemble.path, isOffline: false)
-        }
-        try await lockOut(entry, identity, with: editor)
+        try await certificate?.consultServers()
 
         let subtree = entry.name.subtree
+        let hasSubtree = try await editor.zk.hasNode(subtree)
+        try await lockOut(entry, identity, with: editor)
+
         output.line(output.bold("Removed the tenant \(entry.name)."))
         output.line("\(identity.settingText) is blocked, and its sessions will expire.")
-        output.line(
-            deleteData ? "Deleted \(subtree)." : "\(subtree) keeps its nodes and their ACLs.")
+        if hasSubtree {
+            output.line(
+                deleteData ? "Deleted \(subtree)." : "\(subtree) keeps its nodes and their ACLs.")
+        } else {
+            output.line("\(subtree) does not exist.")
+        }
         if let certificate {
             try certificate.revoke(reportingTo: output)
         } else if identity.scheme == "x509" {
@@ -91,10 +95,7 @@ struct RemoveTenantCommand: AsyncParsableCommand {
         try await quota.rehearse()
 
         // The application is blocked first, so that it never runs without its limits.
-        try await editor.change { settings in
-            if settings.blockedIdentities.contains(identity.settingText) { return }
-            settings.blockedIdentities.append(identity.settingText)
-        }
+        try await editor.change { $0.block(identity.settingText) }
         if deleteData { try await zk.deleteRecursively(subtree) }
         try await quota.commit()
 

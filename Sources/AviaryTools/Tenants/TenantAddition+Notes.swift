@@ -56,7 +56,13 @@ extension TenantAddition {
                     + "application creates top-level nodes, run as the superuser: "
                     + command.connection.command("shell", "setAcl / auth::cdrwa,world:anyone:r"))
         }
-        if command.limits.setsQuota, try await isChangeableByAll(ReservedPath.quota) {
+        if try await isChangeableByAll(ReservedPath.zookeeper) {
+            notes.append(
+                "/zookeeper is open, so any client can change it; run as the superuser: "
+                    + command.connection.command(
+                        "shell", "setAcl /zookeeper auth::cdrwa,world:anyone:r"))
+        }
+        if try await isChangeableByAll(ReservedPath.quota) {
             notes.append(
                 "any client can change the quotas; run as the superuser: "
                     + command.connection.command("shell", "setAcl -R /zookeeper/quota auth::cdrwa"))

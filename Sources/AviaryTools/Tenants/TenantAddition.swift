@@ -26,7 +26,8 @@ struct TenantAddition {
         try await editor.checkPermission()
         try editor.checkSupport()
 
-        let name = try await TenantName(argument: command.name).resolved(by: editor.zk)
+        let name = try TenantName(argument: command.name)
+        try await name.checkOwnsKey(editor)
         let stored = try await editor.read()
         let known = (stored.tenants + editor.members.flatMap(\.fileTenants)).first {
             $0.name == name.key
@@ -61,6 +62,7 @@ struct TenantAddition {
         var trial = stored
         try edit(&trial)
         try trial.validate()
+        try await editor.checkRecognizes([identity])
         try await rehearse(nodes)
 
         // Only a removed tenant gets a new certificate, and not one whose key may have leaked.
@@ -110,18 +112,9 @@ struct TenantAddition {
     // MARK: Writes
 
     private func planNodes(_ writes: inout Multi) async throws {
-        if try await !subtreeExists() { writes.create(name.subtree, acl: acl) }
+        if try await !editor.zk.hasNode(name.subtree) { writes.create(name.subtree, acl: acl) }
         guard command.limits.changesQuota else { return }
         try await SubtreeQuota(subtree: name.subtree).set(command.limits, in: &writes, editor.zk)
-    }
-
-    private func subtreeExists() async throws -> Bool {
-        do throws(ClientError) {
-            return try await editor.zk.exists(name.subtree) != nil
-        } catch {
-            guard error.refusal == .noAuth else { throw error }
-            return true
-        }
     }
 
     private func edit(_ settings: inout EnsembleSettings) throws {
@@ -223,13 +216,14 @@ struct TenantAddition {
     /// - Returns: a note if unblocking the identity may let a revoked certificate back in.
     private func checkDirectory(of certificate: TenantCertificate) async throws -> [String] {
         let ensemble = certificate.ensemble
-        let servers = try await SecuredEnsemble.consultServers(of: ensemble.path, isOffline: false)
+        let servers = try await certificate.consultServers()
         let isDeployed = servers.warnings.isEmpty && servers.differences(from: ensemble).isEmpty
         if !certificate.exists || isDeployed { return [] }
 
         return [
             "the earlier certificate of \(name) works again on each server that has not loaded "
-                + "\(EnsembleCA.Side.clients.revocationFile) from its folder in \(ensemble.path)"
+                + "\(EnsembleCA.Side.clients.revocationFile) from its folder in \(ensemble.path); "
+                + "a server loads it within 10 seconds of the copy"
         ]
     }
 

@@ -1,6 +1,7 @@
 import AviaryCommandLine
 import AviaryConfiguration
 import AviaryIssuing
+import AviarySystem
 import AviaryText
 import AviaryWire
 
@@ -24,6 +25,29 @@ struct TenantCertificate {
     var folder: String { "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: client))" }
     var exists: Bool { file(in: ensemble) != nil }
     var isValid: Bool { file(in: ensemble)?.isActive == true }
+
+    /// Checks the directory against the servers. After each removal they lack its revocation list for a
+    /// while, so that difference alone does not suggest an outdated copy.
+    @discardableResult
+    func consultServers() async throws -> Deployment {
+        let deployment = try await ensemble.checkedDeployment(isOffline: false)
+        let list = EnsembleCA.Side.clients.revocationFile
+        let waiting = deployment.reports.filter { server, report in
+            let files = (try? report.pendingFiles(of: server, in: ensemble)) ?? []
+            return files == ["\(ensemble.path)/\(server)/\(list)"]
+        }.map(\.server)
+
+        let differences = deployment.differences(from: ensemble)
+        if differences.count > waiting.count {
+            SecuredEnsemble.warn(of: differences, in: ensemble.path)
+        } else if !waiting.isEmpty {
+            writeToStandardError(
+                "aviary: warning: the \(list) of \(ensemble.path) is not in force on "
+                    + "\(waiting.joined(separator: ", ")). A server loads it within 10 seconds of the copy. "
+                    + "If the last revocation was made in another directory, use that one\n")
+        }
+        return deployment
+    }
 
     /// Writes the folder, or replaces a revoked certificate in it. A valid certificate stays.
     func issue(access: ClientAccess) throws {

@@ -4,6 +4,7 @@ import AviaryCommandLine
 import AviaryConfiguration
 import AviaryCore
 import AviaryText
+import AviaryWire
 
 struct TenantCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -40,10 +41,18 @@ extension TenantName {
         self = name
     }
 
-    /// The name behind this one, if the operator has typed the key that metrics and settings show.
-    func resolved(by zk: ZooKeeper) async throws -> TenantName {
-        guard description == key else { return self }
-        return try await zk.tenantNames()[key] ?? self
+    /// Refuses a name whose key is another application's, since the command would act on that one.
+    func checkOwnsKey(_ editor: EnsembleSettingsEditor) async throws {
+        // A certificate still tells the name if the subtree is gone, or the root cannot be listed.
+        let identity = TenantEntry(name: self).tenant(in: try await editor.read())?.identity
+        let certified = identity?.settingText.prefixMatch(of: #/x509:CN=([^,]+)/#)
+            .flatMap { TenantName(String($0.1)) }
+
+        let owner = try await editor.zk.tenantNames()[key] ?? certified
+        guard let owner, owner.key == key, owner != self else { return }
+        throw EnsembleSettingsEditor.Refusal(
+            description: "the key \(key) belongs to the application \(owner); name it \(owner), or "
+                + "choose another name for a new one. Nothing was changed")
     }
 }
 
@@ -56,6 +65,16 @@ extension ZooKeeper {
         } catch {
             guard error.refusal == .noAuth else { throw error }
             return [:]
+        }
+    }
+
+    /// Whether a node exists, also if this client may not read it.
+    func hasNode(_ path: Path) async throws -> Bool {
+        do throws(ClientError) {
+            return try await exists(path) != nil
+        } catch {
+            guard error.refusal == .noAuth else { throw error }
+            return true
         }
     }
 

@@ -63,6 +63,25 @@ class Standalone(ToolCase):
             with self.subTest(words=words):
                 self.assertIn(reason, self.refusal(status, *words, *self.login))
 
+    def test_blocking_one_identity_unblocks_no_other(self):
+        self.start("blockedIdentities=sasl:filed")
+        for identities in ("sasl:app", "sasl:zed;sasl:app", "sasl:last"):
+            self.ends(0, "config", "set", f"blockedIdentities={identities}", *self.login)
+        for words in (("set", "blockedIdentities="), ("unset", "blockedIdentities"), ("unset", "blockedIdentities=")):
+            self.assertIn("one at a time", self.refusal(2, *words, *self.login))
+        self.assertIn("zoo.cfg of the server", self.refusal(1, "unset", "blockedIdentities=sasl:filed", *self.login))
+
+        self.assertIn("unblocked sasl:zed", self.ends(0, "config", "unset", "blockedIdentities=sasl:zed", *self.login))
+        self.assertEqual({"blockedIdentities": "sasl:app;sasl:last"}, self.stored())
+        self.assertIn("\n#   blockedIdentities=sasl:app;sasl:last\n", self.ends(0, "config", "show", *self.login))
+
+    def test_a_refusal_gives_only_the_reason_that_applies(self):
+        self.start("administrators=sasl:boss")
+        reason = self.refusal(1, "set", "blockedIdentities=sasl:boss", *self.login)
+        self.assertIn("sasl:boss is an administrator", reason)
+        self.assertNotIn("tenants", reason)
+        self.assertIn("Usage: aviary config set", self.refusal(2, "set", "foo", *self.login))
+
     def test_only_an_administrator_is_told_that_it_worked(self):
         self.start()
         for _ in ("without the node", "with it"):
@@ -138,6 +157,7 @@ class Members(ToolCase):
         run = self.run_tool("config", "set", "acl.inherit=/", *self.login)
         self.assertEqual(1, run.returncode, run.stderr)
         self.assertIn("server 1 would ignore", run.stderr)
+        self.assertIn("ignored by server 1", self.run_tool("tenant", "list", *self.login).stderr)
 
         self.assertEqual([1], self.value("config", "unset", "tenant.app.path", *self.login)["ignoring"])
         self.ends(0, *doctor)

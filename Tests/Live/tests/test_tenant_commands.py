@@ -12,7 +12,7 @@ import shutil
 import threading
 import time
 
-from harness import applications, bulk, isolated, operations, rawclient, releases, wait_until
+from harness import applications, bulk, isolated, operations, rawclient, realm, releases, wait_until
 from harness.isolated import IsolatedCase, acls, owned_by
 from harness.operations import QUOTA_EXCEEDED
 from harness.rawclient import EPHEMERAL, NO_AUTH, OK
@@ -142,6 +142,37 @@ class Variations(TenantCase):
         self.assertEqual({name: {"nodes": n, "watches": n} for n, name in enumerate(names, 1) if name != "a.b"}, limits)
         self.assertNotIn("a.b", self.state()[1])
 
+    def test_a_key_does_not_stand_for_its_application(self):
+        self.start(count=1)
+        key = self.value("tenant", "add", "my.app", *self.login())["key"]
+        self.assert_refused("application my.app", "remove", key, "--delete-data")
+        self.shell("delete", "/my.app")
+        self.assert_refused("application my.app", "add", key, "--watches", 1)
+        self.assertIn("/my.app does not exist", self.tenant("remove", "my.app"))
+
+        self.tenant("add", "my_app_125")
+        self.assert_refused("application my_app_125", "add", "my-app")
+
+    def test_a_sasl_user_is_refused_while_its_limits_would_not_apply(self):
+        self.start("tenant.old.identity=sasl:old", count=1)
+        for name in ("app", "new"):
+            self.assert_refused("authProvider.1=", "add", name, "--identity", f"sasl:{name}")
+        for words in (("tenant", "list"), ("config", "set", "tenant.a.identity=sasl:a")):
+            self.assertIn("authProvider.1=", self.run_tool(*words, *self.login()).stderr)
+
+    def test_a_sasl_user_is_added_with_the_provider(self):
+        self.start(realm.SASL_PROVIDER, count=1)
+        for name in ("app", "new"):
+            self.tenant("add", name, "--identity", f"sasl:{name}")
+        self.assertEqual("", self.run_tool("tenant", "list", *self.login()).stderr)
+
+    def test_a_fresh_revocation_is_not_taken_for_an_outdated_directory(self):
+        self.start(count=1)
+        for words in (("remove", "app"), ("add", "app"), ("remove", "jobs")):
+            run = self.run_tool("tenant", *words, *self.login())
+            self.assertEqual(0, run.returncode, run.stderr)
+            self.assertNotIn("outdated copy", run.stderr)
+
     def test_wrong_arguments_are_usage_errors(self):
         for words in (("admin",), ("zookeeper",), ("a/b",), ("",), ("a", "--bytes", "1X"), ("a", "--watches=-1"),
                       ("a", "--bytes", "9999999999T"), ("a", "--bytes-per-second", "2G"),
@@ -199,12 +230,14 @@ class Variations(TenantCase):
         (folder,) = self.init("--no-isolated", count=1)
         releases.start(self.member(folder))
         notes = self.value("tenant", "add", "new", "--nodes", 2, *self.login())["notes"]
-        self.assertEqual(4, len(notes))
+        self.assertEqual(5, len(notes))
         for note in notes:
             self.ends(0, *shlex.split(note.partition(": aviary ")[2]))
 
         self.assertNotIn("note:", self.tenant("add", "new", "--nodes", 2))
         client = self.connect("new")
+        for path in ("/zookeeper", "/zookeeper/quota"):
+            self.assertEqual(NO_AUTH, client.call(*isolated.set_acl(path, OPEN)).error, path)
         self.assertEqual([OK, QUOTA_EXCEEDED], [client.create(path).error for path in ("/new/a", "/new/b")])
         self.assertEqual(owned_by("new"), acls(client, "/new")["/new/a"])
 
