@@ -26,6 +26,9 @@ class WireTests(harness.ServerCase):
     def test_every_recorded_exchange_is_answered_as_recorded(self):
         replay = harness.FIXTURES / 'client-wire' / 'replay.py'
         command = [sys.executable, str(replay), self.server.hosts, '-v', '--strict-zxid']
+        if not harness.is_apache():
+            # What docs/monitor.md lists as additions to `conf`. Apache's lines must still match.
+            command += ['--added-lines', r'enforceQuota=|ensembleSettings[.=]']
         run = subprocess.run(command, capture_output=True, text=True, timeout=140)
         passed = set(re.findall(r'^ok   (\S+)$', run.stdout, re.M))
         reports = dict(re.findall(r'^FAIL (\S+): (.*?)(?=^ok   |^FAIL |^\d+ passed)', run.stdout,
