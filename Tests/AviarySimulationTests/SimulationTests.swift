@@ -30,34 +30,30 @@ struct SimulationTests {
         #expect(statistics[.reconnections] > 200)
     }
 
-    @Test func `the results of ClickHouse Keeper's requests match their model`() {
+    /// Expects no violation from these seeds, and returns the sum of their statistics.
+    private func check(seeds: StrideTo<UInt64>) -> SimulationStatistics {
         var statistics = SimulationStatistics()
-        for seed in stride(from: 100_000_000 as UInt64, to: 100_000_040, by: 2) {
+        for seed in seeds {
             let outcome = Simulator(seed: seed).run()
             #expect(outcome.violation == nil, "seed \(seed)")
             statistics.add(outcome.statistics)
         }
+        return statistics
+    }
+
+    @Test func `the results of ClickHouse Keeper's requests match their model`() {
+        let statistics = check(seeds: stride(from: 100_000_000, to: 100_000_040, by: 2))
         #expect(statistics[.keeperRequests] > 1000)
     }
 
     @Test func `runs with the isolation keys inherit ACLs, and refuse takeovers`() {
-        var statistics = SimulationStatistics()
-        for seed in stride(from: 100_000_012 as UInt64, to: 100_000_124, by: 14) {
-            let outcome = Simulator(seed: seed).run()
-            #expect(outcome.violation == nil, "seed \(seed)")
-            statistics.add(outcome.statistics)
-        }
+        let statistics = check(seeds: stride(from: 100_000_012, to: 100_000_124, by: 14))
         #expect(statistics[.aclsInherited] > 20)
         #expect(statistics[.takeoversRefused] > 0)
     }
 
     @Test func `members enforce the settings that clients change through faults`() {
-        var statistics = SimulationStatistics()
-        for seed in stride(from: 100_000_019 as UInt64, to: 100_000_103, by: 14) {
-            let outcome = Simulator(seed: seed).run()
-            #expect(outcome.violation == nil, "seed \(seed)")
-            statistics.add(outcome.statistics)
-        }
+        let statistics = check(seeds: stride(from: 100_000_019, to: 100_000_103, by: 14))
         #expect(statistics[.settingsApplied] > 20)
     }
 
