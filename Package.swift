@@ -172,8 +172,8 @@ let package = Package(
             name: "AviaryIssuing", dependencies: ["AviaryTLS", x509, asn1, crypto],
             swiftSettings: strict + unoptimized),
         .target(
-            name: "Zab", dependencies: ["AviaryWire", nioCore, deque], swiftSettings: hot + testable
-        ),
+            name: "Zab", dependencies: ["AviaryWire", nioCore, deque], exclude: ["protocol.md"],
+            swiftSettings: hot + testable),
         .target(
             name: "AviaryCore",
             dependencies: ["Zab", "CChecksums", nioCore, deque, heap],

@@ -7,9 +7,7 @@ hooks: [Scripts/support/site_hooks.py]
 exclude_docs: /benchmarks/*.json
 extra_css: [assets/site.css]
 not_in_nav: |
-  /decisions/0*.md
-  /performance.md
-  /conformance/pitfalls.md
+  /repository/Design/0*.md
 
 theme:
   name: material
@@ -42,9 +40,6 @@ nav:
       - concepts/versions.md
       - concepts/acls.md
       - guarantees.md
-      - failover.md
-      - placement.md
-      - threat-model.md
       - concepts/glossary.md
   - Operating:
       - operate.md
@@ -53,34 +48,22 @@ nav:
       - kubernetes.md
       - ensemble.md
       - security.md
-      - kerberos.md
-      - administrators.md
-      - applications.md
-      - kafka.md
-      - clickhouse.md
-      - top.md
+      - access.md
       - tenants.md
+      - applications.md
       - monitor.md
-      - console.md
-      - audit.md
       - backup.md
-      - continuous-backup.md
       - changes.md
       - migrate.md
       - upgrade.md
-      - crashes.md
-      - load-testing.md
   - Reference:
       - configuration.md
-      - members.md
       - metrics.md
-      - doctor.md
+      - checks.md
       - shell.md
       - locks.md
-      - tools.md
       - data-directory.md
       - client.md
-      - test-servers.md
       - compatibility.md
       - support.md
       - benchmarks.md
@@ -127,12 +110,11 @@ nav:
           - repository/Examples/Services/PIDFile/README.md
   - Internals:
       - repository/ARCHITECTURE.md
-      - protocol.md
+      - repository/Sources/Zab/protocol.md
       - repository/Benchmarks/Costs.md
-      - decisions/index.md
-      - simulation.md
-      - conformance/README.md
-      - conformance/c-client.md
+      - repository/Design/index.md
+      - repository/Tests/simulation.md
+      - repository/Tests/Conformance/README.md
       - repository/Tests/Pitfalls.md
       - repository/CONTRIBUTING.md
       - repository/STYLE.md

@@ -66,7 +66,7 @@ def problems(manifest: Manifest) -> list[str]:
 def main() -> None:
     found = problems(read_manifest())
     for problem in found:
-        print(f"Package.swift: {problem}; see docs/decisions/0004-dependencies.md", file=sys.stderr)
+        print(f"Package.swift: {problem}; see Design/0004-dependencies.md", file=sys.stderr)
     sys.exit(bool(found))
 
 

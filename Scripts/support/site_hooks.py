@@ -13,10 +13,10 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 # The pages outside docs/ that the site includes. They keep their paths, below this folder.
 INCLUDED_FOLDER = "repository/"
 INCLUDED_PATTERNS = ("*.md", "Benchmarks/*.md", "Examples/*.md", "Examples/[A-Z]*/**/*.md", "Sources/*/*.docc/*.md",
-                     "Packaging/*.md", "Scripts/*.md", "Tests/*.md", "Tests/Live/*.md")
+                     "Packaging/*.md", "Scripts/*.md", "Tests/*.md", "Tests/Live/*.md", "Tests/Conformance/*.md",
+                     "Design/*.md", "Sources/Zab/*.md")
 INCLUDED = {str(path.relative_to(ROOT)) for pattern in INCLUDED_PATTERNS for path in ROOT.glob(pattern)}
-# These only lead from old addresses to other pages.
-UNSEARCHED = ("performance.md", "conformance/pitfalls.md")
+DECISIONS_INDEX = INCLUDED_FOLDER + "Design/index.md"
 SOURCE_URL = os.environ.get("AVIARY_SOURCE_URL", "").rstrip("/")
 # Without this file, the theme has the browser download Mermaid.
 MERMAID = os.environ.get("AVIARY_MERMAID")
@@ -32,10 +32,9 @@ def title(markdown: str) -> str:
 def on_files(files: Any, config: Any) -> None:
     """Adds the included pages, Mermaid, and an index of the decisions in place of the listing of their folder."""
     index = "# Decisions\n\n"
-    for file in files.documentation_pages():
-        if file.src_uri.startswith("decisions/"):
-            index += f"- [{title(file.content_string)}]({file.name}.md)\n"
-    files.append(File.generated(config, "decisions/index.md", content=index))
+    for decision in sorted(ROOT.glob("Design/*.md")):
+        index += f"- [{title(decision.read_text())}]({decision.name})\n"
+    files.append(File.generated(config, DECISIONS_INDEX, content=index))
     for path in sorted(INCLUDED):
         files.append(File.generated(config, INCLUDED_FOLDER + path, abs_src_path=str(ROOT / path)))
     files.append(File.generated(config, "assets/site.css", content=STYLE))
@@ -45,8 +44,8 @@ def on_files(files: Any, config: Any) -> None:
 
 def site_path(path: str) -> str | None:
     """Where a file of the repository is on the site."""
-    if path == "docs/decisions":
-        return "decisions/index.md"
+    if path == "Design":
+        return DECISIONS_INDEX
     if path.startswith("docs/"):
         return path.removeprefix("docs/")
     return next((INCLUDED_FOLDER + page for page in (path, f"{path}/README.md") if page in INCLUDED), None)
@@ -75,8 +74,6 @@ def on_page_markdown(markdown: str, page: Any, **_: object) -> str:
             return link[0]
         return f"[{text}]({SOURCE_URL}/{path}{anchor})" if SOURCE_URL else f"{text} (`{path}` in the repository)"
 
-    if uri in UNSEARCHED:
-        page.meta["search"] = {"exclude": True}
     if folder.endswith(".docc"):
         markdown = without_docc(markdown, ROOT / folder)
     # Unlike GitHub's Markdown, Python's needs a blank line where a comment ends a table.
