@@ -1,7 +1,8 @@
 /// Flow state: the translation of a connection's first packet, which all later packets and replies follow.
 struct Connection: Codable, Hashable, Sendable {
-    /// How long a ``FlowStateStore`` keeps a connection without a renewal.
-    static let storedLifetime = Duration.seconds(60)
+    /// How long a ``FlowStateStore`` keeps a connection without a renewal. It must outlast the time
+    /// between two renewals, the session timeout of a crashed agent, and that agent's restart.
+    static let storedLifetime = Duration.seconds(180)
 
     var sent: PortPacket
     var received: PortPacket
@@ -16,8 +17,9 @@ struct Connection: Codable, Hashable, Sendable {
 
 /// An agent's connection tracking table.
 struct Connections {
-    /// How long a connection is kept without a renewal.
-    static let lifetime = Duration.seconds(90)
+    /// How long a connection is kept without a renewal. Longer than in a store, or a NAT port could
+    /// be used again while its old connection is still stored, and a restart could load the old one.
+    static let lifetime = Connection.storedLifetime + .seconds(30)
 
     private var entries: [PortPacket: (connection: Connection, end: ContinuousClock.Instant)] = [:]
 

@@ -70,27 +70,39 @@ extension RedisConnection {
 
 /// Not JSON, because a port stays down while tens of thousands of these are parsed.
 extension Connection {
-    /// As in `app 10.0.0.2:5000 10.0.0.100:80 db 10.0.0.2:5000 10.0.0.3:80`.
+    /// As in `app 10.0.0.2:5000 10.0.0.100:80 db 10.0.0.2:5000 10.0.0.3:80 17`.
+    ///
+    /// The last field is the IP protocol number. It is left out for TCP, so that agents of releases
+    /// without this field read TCP's entries and skip the others.
     fileprivate var text: String {
-        [sent, received].map { "\($0.port) \($0.packet.source) \($0.packet.destination)" }
-            .joined(separator: " ")
+        let ends = [sent, received].map {
+            "\($0.port) \($0.packet.source) \($0.packet.destination)"
+        }
+        let transport = sent.packet.transport
+        return ends.joined(separator: " ") + (transport == .tcp ? "" : " \(transport.rawValue)")
     }
 
     fileprivate init?(text: String) {
         let fields = text.utf8.split { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: ":") }
             .map { String(decoding: $0, as: UTF8.self) }
+        let transport: Packet.Transport? =
+            switch fields.count {
+            case 10: .tcp
+            case 11: UInt8(fields[10]).flatMap(Packet.Transport.init)
+            default: nil
+            }
+        guard let transport else { return nil }
+
         func packet(at first: Int) -> PortPacket? {
             guard let from = Int(fields[first + 2]), let to = Int(fields[first + 4]) else {
                 return nil
             }
             let packet = Packet(
                 source: Endpoint(fields[first + 1], from),
-                destination: Endpoint(fields[first + 3], to))
+                destination: Endpoint(fields[first + 3], to), transport: transport)
             return PortPacket(packet: packet, port: fields[first])
         }
-        guard fields.count == 10, let sent = packet(at: 0), let received = packet(at: 5) else {
-            return nil
-        }
+        guard let sent = packet(at: 0), let received = packet(at: 5) else { return nil }
         self.init(sent: sent, received: received)
     }
 }

@@ -111,9 +111,9 @@ struct FlowStateTests {
         var connections = Connections()
         connections.learn(connection, at: start)
         connections.learn(connection, at: start + .seconds(60))
-        connections.removeExpired(at: start + .seconds(100))
+        connections.removeExpired(at: start + Connections.lifetime + .seconds(59))
         #expect(connections[connection.received.reply] == connection)
-        connections.removeExpired(at: start + .seconds(150))
+        connections.removeExpired(at: start + Connections.lifetime + .seconds(60))
         #expect(connections[connection.sent] == nil)
 
         var flows = FlowCache()

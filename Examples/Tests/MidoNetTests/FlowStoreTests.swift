@@ -7,15 +7,56 @@ import Testing
 @testable import MidoNet
 @testable import MidoNetStorage
 
-private func connection(from port: Int = 5000, to egress: String = "10.0.0.3") -> Connection {
-    Connection(
+private func connection(
+    from port: Int = 5000, to egress: String = "10.0.0.3", over transport: Packet.Transport = .tcp
+) -> Connection {
+    var connection = Connection(
         sent: PortPacket(packet: request("10.0.0.2", "10.0.0.100", from: port), port: "10.0.0.2"),
         received: PortPacket(packet: request("10.0.0.2", egress, from: port), port: egress))
+    connection.sent.packet.transport = transport
+    connection.received.packet.transport = transport
+    return connection
 }
 
 @Suite(.timeLimit(.minutes(1)))
 struct FlowStoreTests {
     private let redis = Redis()
+
+    @Test(.needsRedis)
+    func `both stores return the connections of all transports as they were saved`() async throws {
+        let saved = [.tcp, .udp, .icmp].map { connection(over: $0) }
+        try await redis.run { _ in
+            try await Lab.withLab { lab in
+                let stores: [any FlowStateStore] = [
+                    RedisFlowStore(try redis.url()), ZooKeeperFlowStore(lab.zk, root: Lab.root),
+                ]
+                for store in stores {
+                    try await store.connect()
+                    try await store.save(saved)
+                    for port in ["10.0.0.2", "10.0.0.3"] {
+                        let loaded = try await store.connections(of: port)
+                        #expect(loaded.count == saved.count, "\(store)")
+                        #expect(Set(loaded) == Set(saved), "\(store)")
+                    }
+                }
+            }
+        }
+    }
+
+    @Test(.needsRedis)
+    func `stored state outlasts a renewal period, a session timeout and a restart`() async throws {
+        let outage = FlowCache.lifetime + .seconds(30) + .seconds(60)
+        try await redis.run { _ in
+            let store = RedisFlowStore(try redis.url())
+            try await store.connect()
+            try await store.save([connection()])
+            let reply = try await RedisConnection(to: redis.url())
+                .send([["TTL", "midonet:flow-state:10.0.0.3"]])
+            let seconds = try #require(reply.first.flatMap { Int($0) })
+            #expect(.seconds(seconds) > outage)
+            #expect(.seconds(seconds) < Connections.lifetime)
+        }
+    }
 
     @Test(.needsRedis)
     func `a connection is found by both ports, newest first, until it expires`() async throws {
@@ -44,13 +85,30 @@ struct FlowStoreTests {
     }
 
     @Test(.needsRedis)
-    func `an entry in the format of release 0.4.0 is read`() async throws {
+    func `a TCP entry is read and written in the format of release 0.4.0`() async throws {
         try await redis.run { _ in
             let entry = "10.0.0.2 10.0.0.2:5000 10.0.0.100:80 10.0.0.3 10.0.0.2:5000 10.0.0.3:80"
-            try await RedisConnection(to: redis.url())
-                .send([["ZADD", "midonet:flow-state:10.0.0.3", "9000000000000", entry]])
+            let raw = try await RedisConnection(to: redis.url())
+            try await raw.send([["ZADD", "midonet:flow-state:10.0.0.3", "9000000000000", entry]])
             let store = RedisFlowStore(try redis.url())
             #expect(try await store.connections(of: "10.0.0.3") == [connection()])
+
+            try await store.connect()
+            try await store.save([connection()])
+            let written = try await raw.send([["ZRANGE", "midonet:flow-state:10.0.0.2", "0", "-1"]])
+            #expect(written == [entry])
+        }
+    }
+
+    @Test(.needsRedis)
+    func `an entry with an unknown transport is not taken for TCP`() async throws {
+        try await redis.run { _ in
+            let ends = "a 10.0.0.2:5000 10.0.0.3:80 b 10.0.0.2:5000 10.0.0.3:80"
+            try await RedisConnection(to: redis.url()).send(
+                ["132", "udp", "17 17"].map {
+                    ["ZADD", "midonet:flow-state:b", "+inf", "\(ends) \($0)"]
+                })
+            #expect(try await RedisFlowStore(redis.url()).connections(of: "b") == [nil, nil, nil])
         }
     }
 
