@@ -13,6 +13,7 @@ let recipes = Target.Dependency.product(name: "AviaryRecipes", package: "aviary"
 let testing = Target.Dependency.product(name: "AviaryTesting", package: "aviary")
 let nio = Target.Dependency.product(name: "NIOPosix", package: "swift-nio")
 let arguments = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
+let subprocess = Target.Dependency.product(name: "Subprocess", package: "swift-subprocess")
 
 /// A program in a folder of its own.
 func program(
@@ -48,6 +49,7 @@ let package = Package(
         .package(name: "aviary", path: ".."),
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
+        .package(url: "https://github.com/swiftlang/swift-subprocess", from: "1.0.2", traits: []),
     ],
     targets: [
         // What a program needs besides its idea: a server of its own, and a screen that changes.
@@ -56,7 +58,7 @@ let package = Package(
             path: "Shared", swiftSettings: settings),
         tests("SharedTests", of: []),
         library("HelixCluster", path: "Helix/Cluster"),
-        program("Helix", with: ["HelixCluster"], besides: ["Cluster"]),
+        program("Helix", with: ["HelixCluster", subprocess], besides: ["Cluster"]),
         tests("HelixTests", of: ["Helix", "Daemons", "Programs"]),
         library("MidoNetStorage", path: "MidoNet/Storage"),
         // TAP devices and packet headers, for MidoNet and openNetVM.
@@ -65,9 +67,9 @@ let package = Package(
             name: "Datapath", dependencies: ["CDatapath"], path: "Datapath", exclude: ["lab.sh"],
             swiftSettings: settings),
         program(
-            "MidoNet", with: ["MidoNetStorage", "CDatapath", "Datapath", nio],
+            "MidoNet", with: ["MidoNetStorage", "CDatapath", "Datapath", nio, subprocess],
             besides: ["Storage", "Packets.md", "lab"]),
-        tests("MidoNetTests", of: ["MidoNet", "Programs"]),
+        tests("MidoNetTests", of: ["MidoNet", "Programs", subprocess]),
         library("OpenNetVMDatastore", path: "OpenNetVM/Datastore"),
         program(
             "OpenNetVM", with: ["OpenNetVMDatastore", "Datapath", nio],
@@ -91,7 +93,7 @@ let package = Package(
         program("Indexer", with: ["Daemons"]),
         // Processes that tests kill.
         .target(
-            name: "Programs", dependencies: [client, testing], path: "Tests/Programs",
+            name: "Programs", dependencies: [client, testing, subprocess], path: "Tests/Programs",
             swiftSettings: settings),
         tests(
             "ServicesTests",

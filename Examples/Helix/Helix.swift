@@ -4,6 +4,7 @@ import AviaryRecipes
 import Glibc
 import HelixCluster
 import Shared
+import Subprocess
 
 @main
 struct Helix: AsyncParsableCommand {
@@ -141,19 +142,41 @@ struct Helix: AsyncParsableCommand {
     }
 
     private func demonstrate(_ servers: Servers) async throws {
-        // Nobody waits for the ends of those that are killed.
-        signal(SIGCHLD, SIG_IGN)
         try await withCluster(servers) { cluster, _ in
             try await cluster.create(Self.instances, partitionCount: partitions)
         }
+
         let common =
             ["--server", servers.connectString, "--cluster", cluster, "--parent", "\(getpid())"]
             + (client.server == nil ? ["--demo"] : [])
             + client.securityArguments
-        for name in ["controller_1", "controller_2"] {
-            try startProcess(common + ["--controller", name])
+        let roles =
+            ["controller_1", "controller_2"].map { ["--controller", $0] }
+            + Self.instances.map { ["--participant", $0] }
+        try await withSupervisedTasks { tasks in
+            for role in roles { tasks.addTask { try await runProcess(common + role) } }
+            try await show(servers)
         }
-        for name in Self.instances { try startProcess(common + ["--participant", name]) }
+    }
+
+    /// Runs this program in another process. Its end is no error, because the user is invited to kill it.
+    private func runProcess(_ arguments: [String]) async throws {
+        // Not the link itself, whose name the process would get.
+        guard let program = realpath("/proc/self/exe", nil) else {
+            throw ValidationError("cannot find this program: \(String(cString: strerror(errno)))")
+        }
+        defer { free(program) }
+
+        var options = PlatformOptions()
+        // Time to close its session, so that its nodes are gone at once.
+        options.teardownSequence = [.gracefulShutDown(allowedDurationToNextStep: .seconds(2))]
+        _ = try await Subprocess.run(
+            .path(.init(platformString: program)),
+            arguments: Arguments(arguments), platformOptions: options,
+            output: .currentStandardOutput, error: .currentStandardError)
+    }
+
+    private func show(_ servers: Servers) async throws {
         try await withCluster(servers) { cluster, zk in
             try await TreeCache.withCache(zk, of: cluster.root) { cache in
                 var screen = Screen()
@@ -163,17 +186,4 @@ struct Helix: AsyncParsableCommand {
             }
         }
     }
-}
-
-/// Starts this program, or another, beside this process.
-@discardableResult
-func startProcess(
-    _ arguments: [String], program: String = CommandLine.arguments[0]
-) throws -> pid_t {
-    var words = ([program] + arguments).map { strdup($0) } + [nil]
-    defer { for word in words { free(word) } }
-    var process = pid_t()
-    let code = posix_spawnp(&process, program, nil, nil, &words, nil)
-    if code != 0 { throw ValidationError(String(cString: strerror(code))) }
-    return process
 }

@@ -19,6 +19,11 @@ def listed_versions():
     return by_name(line.split() for line in lines if line and not line.startswith("#"))
 
 
+def minimum_versions(package):
+    manifest = (ROOT / package / "Package.swift").read_text()
+    return by_name(re.findall(r'\.package\(url: "(.*?)", from: "(.*?)"', manifest))
+
+
 def disagreements(listed, resolved):
     """The packages in which the list is wrong. A version that upstream published later is not the list's fault."""
     untested = [name for name in listed if name in resolved and listed[name] > resolved[name]]
@@ -31,20 +36,24 @@ def disagreements(listed, resolved):
 
 class List(unittest.TestCase):
     def test_it_agrees_with_the_versions_that_the_tests_use(self):
-        file = ROOT / "Package.resolved"
-        if not file.exists():
-            self.skipTest("SwiftPM has not resolved the packages yet")
-        pins = json.loads(file.read_text())["pins"]
-        resolved = by_name((pin["location"], pin["state"]["version"]) for pin in pins)
-        self.assertEqual([], disagreements(listed_versions(), resolved),
-                         "correct Packaging/tested-versions.txt, or run Packaging/pin-dependencies to use its versions")
+        only_in_examples = minimum_versions("Examples").keys() - minimum_versions(".").keys()
+        for package, unused in (".", only_in_examples), ("Examples", ()):
+            with self.subTest(package):
+                file = ROOT / package / "Package.resolved"
+                if not file.exists():
+                    self.skipTest("SwiftPM has not resolved the packages yet")
+                pins = json.loads(file.read_text())["pins"]
+                resolved = by_name((pin["location"], pin["state"]["version"]) for pin in pins)
+                listed = {name: version for name, version in listed_versions().items() if name not in unused}
+                self.assertEqual([], disagreements(listed, resolved),
+                                 "correct Packaging/tested-versions.txt, or run Packaging/pin-dependencies to use its versions")
 
-    def test_no_version_is_below_the_range_of_the_manifest(self):
-        manifest = (ROOT / "Package.swift").read_text()
-        minimums = by_name(re.findall(r'\.package\(url: "(.*?)", from: "(.*?)"', manifest))
+    def test_no_version_is_below_the_range_of_a_manifest(self):
         listed = listed_versions()
-        self.assertIn("swift-nio", minimums.keys() & listed.keys())
-        self.assertEqual([], [name for name in listed if listed[name] < minimums.get(name, ())])
+        for package in ".", "Examples":
+            minimums = minimum_versions(package)
+            self.assertIn("swift-nio", minimums.keys() & listed.keys())
+            self.assertEqual([], [name for name in listed if listed[name] < minimums.get(name, ())])
 
 
 class Agreement(unittest.TestCase):

@@ -7,7 +7,9 @@ import Synchronization
 /// A network and PID namespace for one run of a command. Its only interface is a TAP device.
 ///
 /// A thread of its own is the command's parent. The kernel kills the command, with all its
-/// descendants, when that thread ends: at the latest when the agent is killed.
+/// descendants, when that thread ends: at the latest when the agent is killed. swift-subprocess
+/// cannot start it: that library has no option for a namespace or for a signal at the parent's death,
+/// runs no code of its caller between `clone` and `exec`, and starts all children from one shared thread.
 final class Namespace: Sendable {
     /// The shell stays process 1, because a command that changes its user would outlive the agent.
     private static let script = """

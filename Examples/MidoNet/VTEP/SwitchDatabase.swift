@@ -1,6 +1,7 @@
 import Datapath
 import Glibc
 import MidoNetStorage
+import Subprocess
 
 /// A switch's `hardware_vtep` database, reached through `vtep-ctl`. Methods throw `DatapathError`.
 struct SwitchDatabase {
@@ -12,9 +13,10 @@ struct SwitchDatabase {
     private static let tcpPort = 6640
     private static let timeoutSeconds = 5
     private static let tokenDigits = 16
+    private static let maximumOutputBytes = 256 << 20
 
     let managementAddress: String
-    var program = "vtep-ctl"
+    var program = Executable.name("vtep-ctl")
 
     private var server: String { "tcp:\(managementAddress):\(Self.tcpPort)" }
 
@@ -68,32 +70,37 @@ struct SwitchDatabase {
         ]
 
         let arguments = options + commands.flatMap { ["--"] + $0 }
-        let result: (end: Subprocess.End, output: String)
         do {
-            result = try await Subprocess.run(program, arguments)
-        } catch let error as DatapathError {
-            throw DatapathError(
-                description: "\(error); each cluster node needs the package openvswitch-vtep")
+            let result = try await Subprocess.run(
+                program, arguments: Arguments(arguments),
+                output: .string(limit: Self.maximumOutputBytes), error: .combinedWithOutput)
+            try Task.checkCancellation()
+            if let failure = failure(result.terminationStatus, output: result.standardOutput) {
+                throw DatapathError(description: failure)
+            }
+            return result.standardOutput
+        } catch let error as SubprocessError {
+            try Task.checkCancellation()
+            let reason =
+                error.code == .executableNotFound
+                ? "each cluster node needs the package openvswitch-vtep" : "\(error)"
+            throw DatapathError(description: "cannot run vtep-ctl: \(reason)")
         }
-        if let failure = failure(result.end, output: result.output) {
-            throw DatapathError(description: failure)
-        }
-        return result.output
     }
 
     /// Explains how `vtep-ctl` has ended; nil if it has succeeded.
-    func failure(_ end: Subprocess.End, output: String) -> String? {
+    func failure(_ end: TerminationStatus, output: String) -> String? {
         let advice = "check that the switch is up, and that its database listens at that address"
         let message = output.split(separator: "\n").joined(separator: "; ")
         switch end {
-        case .exited(status: 0): return nil
+        case .exited(0): return nil
         case .exited where message.contains("database connection failed"):
             // The parentheses are for a reason, which `vtep-ctl` does not always have.
             return "\(message.replacing(" ()", with: "")); \(advice)"
         case .exited: return message
-        case .killed(signal: SIGALRM):
+        case .signaled(SIGALRM):
             return "\(server): timed out after \(Self.timeoutSeconds) s; \(advice)"
-        case .killed(let signal): return "vtep-ctl has ended with signal \(signal)"
+        case .signaled(let signal): return "vtep-ctl has ended with signal \(signal)"
         }
     }
 }

@@ -2,7 +2,6 @@ import AviaryClient
 import AviaryRecipes
 import AviaryTesting
 import Daemons
-import Glibc
 import Programs
 import Testing
 
@@ -48,7 +47,7 @@ struct HelixTests {
             try await zk.create(
                 "/helix-demo/LIVEINSTANCES/b",
                 acl: [.digest(.all, user: "other", password: "secret")])
-            try await Program.withProgram("Helix", common + ["--participant", "a"], isRead: true) {
+            try await Program.withProgram("Helix", common + ["--participant", "a"]) {
                 participant in
                 try await participant.waitUntilWritten("waiting for the cluster")
                 try await Program.withProgram("Helix", common + ["--controller", "c"]) { _ in
@@ -213,38 +212,36 @@ struct HelixTests {
 
     @Test func `killed leaders fail over, and a restarted participant leads again`() async throws {
         try await withCluster { server, cluster in
-            var processes: [String: pid_t] = [:]
-            defer { for process in processes.values { kill(process, SIGKILL) } }
-            func start(_ role: String, _ name: String) throws {
-                processes[name] = try startProcess(
-                    ["--server", server.connectString, "--cluster", "\(root)", role, name],
-                    program: Self.program)
-            }
-            for name in instances { try start("--participant", name) }
-            try start("--controller", "controller_1")
+            let common = ["--server", server.connectString, "--cluster", "\(root)"]
+            let participants = instances.map { common + ["--participant", $0] }
             let ideal = [
                 "test-db_0": [instances[0]: "LEADER", instances[1]: "STANDBY"],
                 "test-db_1": [instances[0]: "STANDBY", instances[1]: "LEADER"],
             ]
-            try await cluster.wait(for: cluster.externalView) { $0?.mapFields == ideal }
-            let leader = try #require(try await cluster.zk.exists(cluster.leader))
-            #expect(leader.ephemeralOwner != 0)
+            let first = participants + [common + ["--controller", "controller_1"]]
+            try await Program.withPrograms("Helix", first) { programs in
+                try await cluster.wait(for: cluster.externalView) { $0?.mapFields == ideal }
+                let leader = try #require(try await cluster.zk.exists(cluster.leader))
+                #expect(leader.ephemeralOwner != 0)
 
-            try start("--controller", "controller_2")
-            for name in [instances[0], "controller_1"] {
-                let process = processes.removeValue(forKey: name)
-                kill(try #require(process), SIGKILL)
-            }
-            try await cluster.wait(for: cluster.externalView) {
-                // What the dead one said of itself is still there, and counts no more.
-                $0?.mapFields == [
-                    "test-db_0": [instances[1]: "LEADER"], "test-db_1": [instances[1]: "LEADER"],
-                ]
-            }
-            #expect(try await cluster.load(cluster.leader)?.id == "controller_2")
+                try await Program.withProgram("Helix", common + ["--controller", "controller_2"]) {
+                    _ in
+                    programs[0].kill()
+                    programs[2].kill()
+                    try await cluster.wait(for: cluster.externalView) {
+                        // What the dead one said of itself is still there, and counts no more.
+                        $0?.mapFields == [
+                            "test-db_0": [instances[1]: "LEADER"],
+                            "test-db_1": [instances[1]: "LEADER"],
+                        ]
+                    }
+                    #expect(try await cluster.load(cluster.leader)?.id == "controller_2")
 
-            try start("--participant", instances[0])
-            try await cluster.wait(for: cluster.externalView) { $0?.mapFields == ideal }
+                    try await Program.withProgram("Helix", participants[0]) { _ in
+                        try await cluster.wait(for: cluster.externalView) { $0?.mapFields == ideal }
+                    }
+                }
+            }
         }
     }
 
@@ -268,11 +265,5 @@ struct HelixTests {
                 #expect(ContinuousClock.now - start >= .milliseconds(500))
             }
         }
-    }
-
-    /// The example, beside the program that runs the tests.
-    private static var program: String {
-        let tests = CommandLine.arguments[0]
-        return tests.prefix(through: tests.lastIndex(of: "/") ?? tests.startIndex) + "Helix"
     }
 }

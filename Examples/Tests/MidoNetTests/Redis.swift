@@ -23,7 +23,7 @@ struct Redis {
             "--bind", host, "--port", "\(port)", "--save", "", "--protected-mode", "no",
             "--requirepass", password,
         ]
-        try await Program.withProgram(#require(Self.path), arguments, isRead: true) { server in
+        try await Program.withProgram(#require(Self.path), arguments) { server in
             try await server.waitUntilWritten("Ready to accept connections")
             try await body(server)
         }

@@ -24,7 +24,7 @@ struct RegistrationTests {
         var environment = ["ONVM_ZK_IP": "127.0.0.1", "ONVM_ZK_PORT": "\(listener.port)"]
         environment["ONVM_DISTRIBUTED"] = value
         try await Program.withProgram(
-            "OpenNetVM", ["02:00:00:00:00:01"], environment: environment, isRead: true
+            "OpenNetVM", ["02:00:00:00:00:01"], environment: environment
         ) { program in
             if connects {
                 try await waitUntil { listener.accept() }

@@ -141,7 +141,7 @@ struct GatewayTests {
         try await withSystem { server, system in
             try await configure(system)
             try await join(system, "solver", "1", busy: 0) {
-                try await Program.withProgram("Gateway", arguments(server, 1), isRead: true) {
+                try await Program.withProgram("Gateway", arguments(server, 1)) {
                     try await $0.waitUntilWritten("another process is replica 1 of solver")
                 }
             }

@@ -20,7 +20,7 @@ struct KeyStoreTests {
     func `a verifier runs as a process of its own, and publishes nothing`() async throws {
         try await withServer { server, zk in
             let arguments = ["--server", server.connectString, "--role", "verifier"]
-            try await Program.withProgram("KeyStore", arguments, isRead: true) { verifier in
+            try await Program.withProgram("KeyStore", arguments) { verifier in
                 try await KeyOwner(zk, user: "alice", password: "secret").publish("laptop", "key 1")
                 try await verifier.waitUntilWritten("/keys/alice/laptop version 0: key 1")
                 #expect(try await zk.getChildren(keysPath) == ["alice"])

@@ -59,7 +59,7 @@ struct MetadataServersTests {
     @Test func `a server that joins later is shown`() async throws {
         try await withServer { server, zk in
             let arguments = ["--server", server.connectString]
-            try await Program.withProgram("MetadataServers", arguments, isRead: true) { first in
+            try await Program.withProgram("MetadataServers", arguments) { first in
                 try await first.waitUntilWritten("(pid \(first.pid))")
                 try await Program.withProgram("MetadataServers", arguments) { second in
                     try await first.waitUntilWritten("(pid \(second.pid))")

@@ -1,4 +1,5 @@
 import Datapath
+import Subprocess
 import Testing
 
 @testable import MidoNet
@@ -24,13 +25,14 @@ struct SwitchDatabaseTests {
     func `a failed connection gets a next step, and keeps any reason`(reason: String, kept: String)
     {
         let message = "vtep-ctl: tcp:127.0.0.1:6640: database connection failed"
-        let failure = database.failure(.exited(status: 1), output: message + reason + "\n")
+        let failure = database.failure(.exited(1), output: message + reason + "\n")
         #expect(failure?.hasPrefix("\(message)\(kept); check that the switch is up") == true)
-        #expect(database.failure(.exited(status: 1), output: "no row\n") == "no row")
+        #expect(database.failure(.exited(1), output: "no row\n") == "no row")
     }
 
     @Test func `a missing program is reported with its package`() async {
-        let database = SwitchDatabase(managementAddress: "127.0.0.1", program: "/missing/vtep-ctl")
+        let database = SwitchDatabase(
+            managementAddress: "127.0.0.1", program: .name("missing-vtep-ctl"))
         let error = await #expect(throws: DatapathError.self) { _ = try await database.read() }
         #expect(error?.description.hasSuffix("the package openvswitch-vtep") == true)
     }
