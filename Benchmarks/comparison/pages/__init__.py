@@ -72,7 +72,8 @@ def write(out, docs):
     documents = {unit: results.load(out, unit) for unit in UNITS}
     plots = Plots(os.path.join(out, 'benchmarks'))
     appendix = ['# Benchmark tables', 'These add to the [summary](../benchmarks.md), and share its method. '
-                '[Further benchmarks](../../Benchmarks/README.md) explains each workload.']
+                '[Further benchmarks](../../Benchmarks/README.md) explains each workload. Compare times only '
+                'within a section, because the [versions](#runs) and the machines differ.']
     for unit, document in documents.items():
         if unit == 'headline':  # Its figures are the summary.
             continue
@@ -90,8 +91,6 @@ def write(out, docs):
             images = [paragraph for paragraph in rest if paragraph.startswith('![')]
             content = '\n\n'.join([introduction, *images, f'[All figures]({APPENDIX}#{unit})'])
         text = replace(text, unit, content)
-    if anchors := ''.join(f'<a id="{unit}"></a>' for unit, document in documents.items() if not document):
-        appendix.insert(2, f'{anchors}For other sections, run the [further benchmarks](../benchmarks.md#further-benchmarks).')
     measured = [d for d in documents.values() if d]
     appendix += ['## runs', machine.runs(measured)]
     text = replace(text, 'machine', machine.part(measured))
