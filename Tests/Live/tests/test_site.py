@@ -29,7 +29,7 @@ class Site(Browser):
         cls.browser.set_window_size(1280, 900)
 
     def test_the_search_finds_the_swift_guides_the_changelog_and_the_runbooks(self):
-        for words, page in (("LeaderLatch", "Leaders"), ("LeaderLatch", "CHANGELOG"), ("disk full", "operate")):
+        for words, page in (("LeaderLatch", "Leaders"), ("ledgers", "CHANGELOG"), ("disk full", "operate")):
             self.browser.get(f"{self.address}/?q={words}")
             self.wait_for("", f'.md-search-result__link[href*="/{page}.html"]')
 
