@@ -173,7 +173,7 @@ backup:
   # Installs the release from this backup in the claim, such as backup-20261121T030000Z, continuous, or
   # continuous/diverged-20261121T030000Z.
   restore: ""
-  # A pod that appends every transaction to the directory `continuous`: see docs/continuous-backup.md. It needs neither
+  # A pod that appends every transaction to the directory `continuous`: see docs/backup.md. It needs neither
   # the CronJob nor TLS.
   follow:
     enabled: false

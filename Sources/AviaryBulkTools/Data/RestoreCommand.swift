@@ -31,7 +31,9 @@ struct RestoreCommand: ParsableCommand {
 
             All sessions end, with their ephemeral nodes, so that no client goes on with a lock that \
             the backup lacks. --no-drop-ephemerals keeps them for a move that loses no write, and \
-            --keep-zxid for inspection. A subtree never keeps sessions.
+            --keep-zxid for inspection. For such a move, stop the servers first, and restore from \
+            the dataDir of the last leader. A subtree never keeps sessions, and the new parents \
+            that --as gives it are open to everyone.
 
             A member starts with the list that `aviary data set-aside` has kept, or else with the \
             backup's, if its zoo.cfg is an older one of the same ensemble. The output names them. \

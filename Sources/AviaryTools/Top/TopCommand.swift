@@ -13,6 +13,12 @@ struct TopCommand: AsyncParsableCommand {
             view is refreshed until you press q. Clients are counted exactly; paths and operations \
             are estimated from samples.
 
+            REQS counts pings, and a multi as one request. EVENTS are the watch events that a \
+            row's writes fired, and CONNS includes refused connections. The tables of paths and \
+            operations lack failed writes and the replies to writes. The parts of MOSTLY are ranked \
+            separately. A path with less than 5% of the load counts for its parent. A restart clears \
+            the history. Apache's servers cannot be measured.
+
             A server answers administrators, and anyone if load is in its 4lw.commands.whitelist. \
             A server without that key also answers over loopback. See docs/top.md.
 

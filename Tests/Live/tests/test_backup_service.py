@@ -38,9 +38,9 @@ class BackupService(InstalledCase):
         self.workstation.run(f"aviary restore {directory} restored")
 
     def test_the_manuals_commands_back_up_an_ensemble_with_tls(self):
-        self.initialize("", manual.inline("continuous-backup.md", "With systemd", "administrators="))
-        self.workstation.run(manual.inline("continuous-backup.md", "With systemd", "aviary init"))
-        ((*commands, enable),) = manual.blocks("continuous-backup.md", "With systemd")
+        self.initialize("", manual.inline("backup.md", "With systemd", "administrators="))
+        self.workstation.run(manual.inline("backup.md", "With systemd", "aviary init"))
+        ((*commands, enable),) = manual.blocks("backup.md", "With systemd")
         for command in commands:
             self.workstation.run(command)
         self.assertEqual("systemctl enable --now aviary-backup", enable)

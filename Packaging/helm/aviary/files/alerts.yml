@@ -257,7 +257,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          runbook_url: docs/continuous-backup.md#gaps
+          runbook_url: docs/backup.md#gaps
           finding: backup
           summary: "The continuous backup of {{ $labels.job }} has had to begin a new history."
           description: >-
@@ -292,7 +292,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          runbook_url: docs/continuous-backup.md#damaged-files
+          runbook_url: docs/backup.md#damaged-files
           finding: backup
           summary: "The continuous backup of {{ $labels.job }} has corrupt or missing files."
           description: >-
@@ -303,7 +303,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          runbook_url: docs/continuous-backup.md#how-much-is-kept
+          runbook_url: docs/backup.md#how-much-is-kept
           finding: backup
           summary: "The continuous backup of {{ $labels.job }} has less history than --keep asks."
           description: >-
@@ -317,7 +317,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          runbook_url: docs/top.md#who-causes-the-load
+          runbook_url: docs/monitor.md#who-causes-the-load
           finding: overload
           summary: "{{ $labels.instance }} cannot keep up: {{ $value | humanize }} requests wait."
           description: >-
@@ -364,7 +364,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          runbook_url: docs/security.md#renew
+          runbook_url: docs/operate.md#an-expiring-server-certificate
           finding: certificates
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value }} days."
           description: >-

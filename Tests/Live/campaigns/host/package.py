@@ -11,7 +11,7 @@ from campaigns.host.guest import ADDRESS, OUTSIDE, wait
 from harness import manual, rawclient
 
 INSTALL = "install.md", "Debian and Ubuntu"
-BACKUP = "continuous-backup.md", "With systemd"
+BACKUP = "backup.md", "With systemd"
 APP = "aviary shell --quiet --client-dir orders/clients/app"
 
 
