@@ -4,6 +4,8 @@ import io
 import os
 import re
 import shutil
+import socket
+import struct
 import tempfile
 import types
 import unittest
@@ -12,12 +14,15 @@ import xml.dom.minidom
 
 from comparison import __main__ as program, pages, results, steal
 from comparison.bench import Bench
+from comparison.features import measure, rows as feature_rows, traffic
+from comparison.features.inputs import Inputs
 from comparison.load import checked, complaint, median
-from comparison.options import DOCS, parse
-from comparison.pages import overview
+from comparison.options import BENCHMARKS, DOCS, parse
+from comparison.pages import features as features_page, overview
 from comparison.plot import lines, rows
 from comparison.plot.scale import Linear, Log, label
 from comparison.sections import UNITS, failover, memory, neighbours, tls
+from comparison.servers import Failed
 
 SERVERS = ('aviary', 'apache')
 FAILED = [{'failed': 'it broke'}]
@@ -343,6 +348,80 @@ class Neighbours(unittest.TestCase):
         self.assertEqual({'a': [row(1), row(2), row(3)], 'b': [row(4), *FAILED]},
                          neighbours.compare(bench, sites, 'close-ephemerals'))
         self.assertEqual(['a', 'b', 'b', 'a', 'a'], calls)
+
+
+class Features(unittest.TestCase):
+    def page(self, found):
+        """`found` has the figures of Aviary and of Apache at both sizes, by row."""
+        def samples(figure):
+            return [{'cpu_us_per_op': figure, 'round_trips': figure}] if isinstance(figure, int) else figure
+
+        measured = {name: {str(size): dict(zip(SERVERS, map(samples, figures)))
+                           for size, figures in zip(feature_rows.ROWS[name].sizes, zip(*servers))}
+                    for name, servers in found.items()}
+        return features_page.summary(
+            document('tls') | {'results': measured, 'seed': 5, 'servers': SERVERS, 'apache': 'apache'})
+
+    def test_a_row_just_within_its_goals_meets_them(self):
+        self.assertIn('| 2→3 | 4→6 | 1.5 | 0.5→0.5 | met |', self.page({'get': [(2, 3), (4, 6)]}))
+
+    def test_the_verdict_names_each_missed_goal(self):
+        text = self.page({'get': [(2, 2), (3, 9)], 'get-ipv6': [(2, 5), (50, 50)], 'set-watches': [(2, 2), (1, 1)]})
+        self.assertEqual(['**Apache**', 'met', '**growth, twice-get**'], re.findall(r'→\S+ \| ([^|→]+) \|$', text, re.M))
+
+    def test_a_failure_is_no_number_and_a_goal_that_was_not_checked_is_not_met(self):
+        text = self.page({'get': [(2, FAILED), (8, 8)], 'set': [(2, 2), (FAILED, 8)], 'sync': [(2, 2)]})
+        self.assertRegex(text, r'\| get \|.* request \| \*\*failed\*\* \|.*\| \*\*failed\*\* \|\n')
+        self.assertEqual(2, text.count('| unknown |'))
+        self.assertIn('Aviary failed in get at 5000: it broke.', text)
+
+    def test_a_seed_determines_the_inputs(self):
+        def drawn(seed):
+            inputs = Inputs(seed)
+            return inputs.tree('/top', 300), inputs.acl(20, 'ipv6')
+
+        self.assertEqual(drawn('a'), drawn('a'))
+        self.assertNotEqual(drawn('a'), drawn('b'))
+        self.assertEqual([300, 20], [len(set(each)) for each in drawn('a')])
+
+    def test_only_successful_replies_count_as_work(self):
+        def play(error, body):
+            near, far = socket.socketpair()
+            with near, far:
+                far.sendall(struct.pack('>iiqi', 16 + len(body), 1, 0, error) + body)
+                request = traffic.multi([traffic.delete('/a')])
+                traffic.play([traffic.batch(unittest.mock.Mock(socket=near), [request])])
+
+        play(0, bytes(18))
+        for error, body in ((-102, b''), (0, bytes(22)), (0, bytes(9))):
+            with self.assertRaises(Failed):
+                play(error, body)
+
+    def test_a_failed_trial_reports_its_first_error_and_the_others_go_on(self):
+        def fail(why):
+            raise Failed(why)
+
+        def samples(trial):
+            if trial.build.name == 'apache':
+                trial.callback(fail, 'no clean-up')
+                fail('it broke')
+            yield from [{'cpu_us_per_op': 1}] * 5
+
+        builds = [types.SimpleNamespace(name=name) for name in SERVERS]
+        self.assertEqual({'aviary': [{'cpu_us_per_op': 1}] * 2, 'apache': FAILED},
+                         measure.compare(builds, feature_rows.Row('r', 1, '', '', samples), 1, 0, 2))
+
+    def test_rows_are_chosen_by_pattern_or_group_with_their_baselines(self):
+        chosen = parse(['--only', 'features', '--rows', 'get-ip*,starts'])
+        self.assertEqual(['get', 'get-ipv4', 'get-ipv6', 'start-log', 'start-snapshot'], [r.name for r in chosen.features])
+        with self.assertRaises(SystemExit), contextlib.redirect_stderr(io.StringIO()):
+            parse(['--only', 'features', '--rows', 'got'])
+
+    def test_only_a_whole_run_beside_apache_replaces_the_page(self):
+        whole = ['--only=features', '--server=aviary', '--server=old=old server {cfg}', '--server=apache']
+        self.assertEqual(BENCHMARKS, parse(whole).features_out)
+        for words in (whole[:-1], [*whole, '--quick'], [*whole, '--rows=get']):
+            self.assertNotEqual(BENCHMARKS, parse(words).features_out)
 
 
 class CommandLine(unittest.TestCase):

@@ -7,8 +7,12 @@ import subprocess
 import sys
 import tempfile
 
+import harness
+
 from . import machine, options, pages, results
 from .bench import Bench
+from .features import measure as features
+from .pages import features as features_page
 from .progress import Progress, duration
 from .sections import UNITS, large_machine, neighbours, workloads
 from .servers import Failed, Ports, raise_limits
@@ -47,6 +51,8 @@ def run(chosen):
                 # The others may be well; a part of the page that could not be made stays as it was.
                 bad.append(f'{unit}: {error}')
                 progress.problem(bad[-1])
+        if chosen.features:
+            bad += measure_features(chosen, bench)
     for complaint in bad:
         progress.problem(f'failed: {complaint}')
     return 1 if bad else 0
@@ -69,24 +75,43 @@ def check_programs(chosen):
 def measure(unit, chosen, bench):
     """One unit: its JSON file, its plots and its part of the page, all at once. What was wrong in it."""
     _, topology, measure_unit = UNITS[unit]
+    document = record(unit, chosen, bench, lambda: measure_unit(bench, topology))
+    results.save(chosen.out, unit, results.without(document, chosen.unpublished))
+    if unit == large_machine.UNIT or chosen.unpublished:
+        write_json(chosen, document)
+    page = pages.write(chosen.out, options.DOCS)
+    bench.progress.line(f'{unit}: {duration(document["took_seconds"])}; written to {page}')
+    print(pages.summary(document), flush=True)
+    return results.complaints(document['results'], unit)
+
+
+def measure_features(chosen, bench):
+    """The table of features, with its own page and JSON file. What was wrong in it."""
+    unit = options.FEATURES
+    bench.say(f'{unit}: --seed {chosen.seed}')
+    document = record(unit, chosen, bench, lambda: features.measure(bench, chosen.features, chosen.seed))
+    apache = next((name for name, command in chosen.servers.items() if harness.is_apache(command)), None)
+    document |= {'seed': chosen.seed, 'servers': list(chosen.servers), 'apache': apache, 'rounds': bench.few_rounds}
+    page = features_page.write(chosen.features_out, document)
+    bench.progress.line(f'{unit}: {duration(document["took_seconds"])}; written to {page}')
+    print(features_page.summary(document), flush=True)
+    return results.complaints(document['results'], unit)
+
+
+def record(unit, chosen, bench, take):
+    """The results of `take`, with when, where and on what they were measured."""
     bench.progress.title(unit)
     began = bench.progress.elapsed()
     bench.versions.clear()
     steal = StealMeter()
-    found = measure_unit(bench, topology)
+    found = take()
     seconds = bench.progress.elapsed() - began
     document = {'unit': unit, 'quick': chosen.quick, 'rounds': chosen.rounds, 'seconds': chosen.seconds,
                 'took_seconds': round(seconds), 'date': datetime.date.today().isoformat(),
                 'versions': dict(bench.versions), 'steal': found.pop('steal', steal.share()),
                 'machine': machine.describe(bench.directory), 'results': found}
     document.update(found.pop('method', {}))
-    results.save(chosen.out, unit, results.without(document, chosen.unpublished))
-    if unit == large_machine.UNIT or chosen.unpublished:
-        write_json(chosen, document)
-    page = pages.write(chosen.out, options.DOCS)
-    bench.progress.line(f'{unit}: {duration(seconds)}; written to {page}')
-    print(pages.summary(document), flush=True)
-    return results.complaints(found, unit)
+    return document
 
 
 def look(chosen, bench):

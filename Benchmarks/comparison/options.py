@@ -2,10 +2,12 @@
 import argparse
 import os
 import pathlib
+import random
 
 import harness
 from harness.tls import KEYS
 
+from .features import rows
 from .sections import SECTIONS, UNITS, large_machine
 from .sections.failover import FAULTS
 from .sections.neighbours import FLOODS
@@ -16,6 +18,9 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 DOCS = os.path.join(ROOT, 'docs')
 # Figures that say nothing do not go into docs by mistake.
 QUICK = os.path.join(ROOT, '.build', 'bench')
+BENCHMARKS = os.path.join(ROOT, 'Benchmarks')
+# The section with a page of its own, outside docs.
+FEATURES = 'features'
 RELEASE = os.path.join(ROOT, '.build', 'release', 'aviary')
 
 DESCRIPTION = """\
@@ -24,12 +29,15 @@ and writes docs/benchmarks.md, with the raw numbers and the plots in docs/benchm
 
 Each unit writes its part when it is done, so they can be run one by one; the rest of the page stays.
 The names of workloads and floods, as in --only get,set, are measured and shown, and nothing is written.
+The section features writes Benchmarks/Features.md if all of its rows are measured beside Apache.
 """
 EPILOG = f"""\
-sections: {', '.join(SECTIONS)}
+sections: {', '.join(SECTIONS)}, {FEATURES}
 units:    {', '.join(UNITS)}
 workloads: {', '.join(WORKLOADS)}
 floods:   {', '.join(FLOODS)}
+rows:     {', '.join(rows.ROWS)}
+groups of rows: {', '.join(rows.GROUPS)}
 
 examples:
   Scripts/bench                             everything: over three hours on a quiet machine
@@ -45,6 +53,8 @@ examples:
                                             a workload and a flood, with the threads of a larger machine
   Scripts/bench --only large-machine --out docs --server aviary --server apache --server 'old=old/aviary server {{cfg}}'
                                             all of them; the page gets the first two servers, the terminal all
+  Scripts/bench --only features --rows 'get-ip*,import' --server aviary
+                                            three rows of the table of features, without Apache
   Scripts/bench --render                    the page and the plots again, from the numbers that are there
 
 Needs cc, python3, java, the jars that `Tests/Live/run --only-install` installs, and Swift unless --aviary
@@ -56,10 +66,12 @@ def parser():
     p = argparse.ArgumentParser(prog='Scripts/bench', description=DESCRIPTION, epilog=EPILOG,
                                 formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument('--only', metavar='NAMES', help='sections, units or workloads, with commas between')
+    p.add_argument('--rows', metavar='NAMES', help='for features: rows, patterns such as get-*, or groups, with commas between')
+    p.add_argument('--seed', type=int, default=random.randrange(1_000_000), help='for features: of its inputs (default: a fresh one)')
     p.add_argument('--topology', choices=('single', 'ensemble', 'both'), default='both',
                    help='what needs a server by itself, or several (default: both)')
     p.add_argument('--rounds', type=int, help='of each measurement (default: 5, with --quick 1); memory, start, '
-                   'site-start and gaps take at most 3, barriers and ten-million 1; headline, four-loops, quiet-site and large-machine '
+                   'site-start, gaps and features take at most 3, barriers and ten-million 1; headline, four-loops, quiet-site and large-machine '
                    'take at least 5')
     p.add_argument('--seconds', type=float, help='of load in a round (default: 3, with --quick 0.5); '
                    'headline, four-loops, quiet-site and large-machine take at least 5')
@@ -96,6 +108,7 @@ def parser():
 def parse(arguments=None):
     p = parser()
     options = p.parse_args(arguments)
+    given_out = options.out
     if options.server or options.set or options.processors or options.nodes or options.fault != 'both':
         options.out = options.out or QUICK
     for name, full, quick in (('rounds', 5, 1), ('seconds', 3.0, 0.5), ('out', DOCS, QUICK)):
@@ -116,7 +129,7 @@ def parse(arguments=None):
         options.first_port, options.last_port = map(int, options.ports.split('-'))
     except ValueError:
         p.error(f'--ports takes FIRST-LAST, as in 20000-29999, not {options.ports}')
-    options.units, options.workloads = choose(options, p)
+    options.units, options.workloads, options.features = choose(options, p)
     options.program = options.aviary or RELEASE
     options.apache = options.apache.resolve()
     options.default_peer = apache_command(options.apache / '*')
@@ -126,18 +139,32 @@ def parse(arguments=None):
     options.servers = {name: command or known.get(name) for name, _, command in named} or known
     if not all(options.servers.values()):
         p.error('--server takes NAME=COMMAND, aviary or apache')
+    options.features_out = given_out or (BENCHMARKS if is_whole_table(options) else QUICK)
     return options
 
 
+def is_whole_table(options):
+    """Whether the run may replace Benchmarks/Features.md."""
+    is_altered = options.quick or options.rows or options.set or options.processors
+    return not is_altered and any(map(harness.is_apache, options.servers.values()))
+
+
 def choose(options, p):
-    """The units and the workloads that --only and --topology leave."""
-    names = options.only.split(',') if options.only else SECTIONS
-    wrong = [n for n in names if n not in SECTIONS and n not in UNITS and n not in WORKLOADS | FLOODS]
+    """The units, the workloads and the rows of features that --only and --topology leave."""
+    names = options.only.split(',') if options.only else [*SECTIONS, FEATURES]
+    wrong = [n for n in names if n not in (*SECTIONS, FEATURES, *UNITS, *WORKLOADS, *FLOODS)]
     if wrong:
         p.error(f'there is nothing called {", ".join(wrong)} to measure; --help lists what there is')
     units = [unit for unit, (section, topology, _) in UNITS.items()
              if (section in names or unit in names) and options.topology in (topology, 'both')]
     workloads = [name for name in names if name in WORKLOADS | FLOODS]
-    if not units and not workloads:
+    has_features = FEATURES in names and options.topology != 'ensemble'
+    if options.rows and not has_features:
+        p.error('--rows needs --only features')
+    try:
+        features = rows.select((options.rows or '*').split(',')) if has_features else []
+    except ValueError as error:
+        p.error(str(error))
+    if not units and not workloads and not features:
         p.error(f'nothing of {options.only} is measured with --topology {options.topology}')
-    return units, workloads
+    return units, workloads, features

@@ -1,0 +1,55 @@
+"""Measures rows on all builds, by turns."""
+
+import contextlib
+import itertools
+import subprocess
+from collections.abc import Generator, Sequence
+from typing import Any
+
+from harness import rawclient
+
+from ..bench import Bench
+from ..load import in_turn
+from ..servers import Failed
+from .rig import Build, Sample, Trial
+from .rows import Row
+
+
+def measure(bench: Bench, rows: Sequence[Row], seed: int) -> dict[str, Any]:
+    """The samples by row, size and build."""
+    found: dict[str, Any] = {}
+    with contextlib.ExitStack() as stack:
+        builds = [Build(bench, name, stack.enter_context(bench.folder("features"))) for name in bench.servers]
+        # The servers end before their folders are removed.
+        stack.push(bench)
+
+        for row in rows:
+            takers = [build for build in builds if row.has_counterpart or not build.is_apache]
+            # The large size goes first, since it warms Java up sooner.
+            samples = {size: compare(takers, row, size, seed, bench.few_rounds) for size in reversed(row.sizes)}
+            found[row.name] = {str(size): samples[size] for size in row.sizes}
+            bench.say(f"features: {row.name} done")
+    return found
+
+
+def compare(builds: Sequence[Build], row: Row, size: int, seed: int, rounds: int) -> dict[str, list[Sample]]:
+    sources = {build.name: attempt(build, row, size, seed, rounds) for build in builds}
+    found: dict[str, list[Sample]] = {name: [] for name in sources}
+    # In one more round each trial cleans up, which fails if the row has left the server other than expected.
+    for number in range(rounds + 1):
+        for name in in_turn(list(sources), number):
+            found[name] += itertools.islice(sources[name], 1)
+    return found
+
+
+def attempt(build: Build, row: Row, size: int, seed: int, rounds: int) -> Generator[Sample, None, None]:
+    """The samples of one trial, the last of which says why if it failed."""
+    try:
+        with Trial(build, row.purpose, size, f"{seed} {row.name} {size}") as trial:
+            yield from itertools.islice(row.samples(trial), rounds)
+    except (Failed, OSError, rawclient.Refused, subprocess.TimeoutExpired) as error:
+        # A failed trial often fails to clean up as well, and the first error is the cause.
+        cause: BaseException = error
+        while cause.__context__ and not cause.__cause__:
+            cause = cause.__context__
+        yield {"failed": str(cause) or type(cause).__name__}
