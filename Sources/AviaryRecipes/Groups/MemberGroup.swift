@@ -4,7 +4,9 @@ public import AviaryClient
 /// session lives.
 ///
 /// ```swift
-/// try await MemberGroup(zk, at: "/managers").withMembership("host-7", "00:1b:44:11:3a:b7") { me in
+/// // After a crash, the old session keeps the id until it expires.
+/// let managers = MemberGroup(zk, at: "/managers")
+/// try await managers.withMembership("host-7", "00:1b:44:11:3a:b7", whenTaken: .wait) { me in
 ///     …
 /// }
 /// ```
