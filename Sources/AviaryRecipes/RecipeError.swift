@@ -20,3 +20,38 @@ public enum RecipeError: Error, Hashable, Sendable {
     /// The data at this path belongs to another recipe, or cannot be read.
     case unreadable(Path, String)
 }
+
+extension RecipeError: CustomStringConvertible {
+    /// A description of the failure and its remedy.
+    public var description: String {
+        switch self {
+        case .timedOut:
+            "the wait has timed out; try again, or allow more time"
+        case .lockLost(let reason):
+            "the lock, leadership, lease, claim or member id was lost (\(Self.cause(ofLoss: reason))); "
+                + "another process may have it now, so acquire it again before you continue"
+        case .numbersExhausted(let path):
+            "\(path): its numbers are used up; leave a lock's path idle until the server removes it, "
+                + "or move all users of a map to another path together; a counter keeps its value, "
+                + "and cannot hold the sum"
+        case .gone(let path):
+            "\(path): the node was deleted, or never existed; check the path, and whether its owner "
+                + "is running"
+        case .nameTaken(let path):
+            "\(path): another session has this name; if that is an earlier run of this process, wait "
+                + "until its session has expired, otherwise give each process a name of its own"
+        case .outcomeUnknown(let error):
+            (error.path.map { "\($0): " } ?? "")
+                + "the reply to a write was lost (\(error.cause)); it may or may not have been "
+                + "applied: read before you write again"
+        case .unreadable(let path, let reason):
+            "\(path): the node cannot be read (\(reason)); check that all users of this path have "
+                + "the same recipe and encoding"
+        }
+    }
+
+    private static func cause(ofLoss reason: ClientError?) -> String {
+        guard let reason else { return "the servers did not confirm it in time" }
+        return reason.refusal == .noNode ? "its node was deleted" : reason.cause
+    }
+}

@@ -170,7 +170,8 @@ def hold_lock(host: Host, peer: pathlib.Path, credentials: pathlib.Path, tally: 
     variables = {"AVIARY_CA": "ca.pem", "AVIARY_CERT": "admin.pem", "SWIFT_BACKTRACE": "enable=no"}
     run = subprocess.run([peer.resolve(), f"{host.ip}:{SECURE_PORT}", "transfer", "/files", "reads"], cwd=credentials,
                          env=os.environ | variables, capture_output=True, text=True, timeout=LONGEST_HOLD_SECONDS)
-    if "lockLost" in run.stderr:
+    # The client of an earlier release prints the name of the case.
+    if "member id was lost" in run.stderr or "lockLost" in run.stderr:
         tally.lost_sessions += 1
     elif run.returncode or not run.stdout.startswith(f"{PARTS * PART_BYTES}\n"):
         raise AssertionError(f"the holder failed: {run.stdout}{run.stderr}")
