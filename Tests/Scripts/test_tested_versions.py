@@ -45,8 +45,9 @@ class List(unittest.TestCase):
                 pins = json.loads(file.read_text())["pins"]
                 resolved = by_name((pin["location"], pin["state"]["version"]) for pin in pins)
                 listed = {name: version for name, version in listed_versions().items() if name not in unused}
-                self.assertEqual([], disagreements(listed, resolved),
-                                 "correct Packaging/tested-versions.txt, or run Packaging/pin-dependencies to use its versions")
+                self.assertEqual(
+                    [], disagreements(listed, resolved),
+                    "correct Packaging/tested-versions.txt, or run Packaging/pin-dependencies to use its versions")
 
     def test_no_version_is_below_the_range_of_a_manifest(self):
         listed = listed_versions()
