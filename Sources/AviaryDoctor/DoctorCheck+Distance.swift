@@ -23,7 +23,7 @@ extension DoctorCheck {
             case nil:
                 "If the other voters are close to each other, set leaderPriority=\(others.map { "\($0):1" }.joined(separator: ",")) on every member."
             case 0:
-                "Check that every member has the same leaderPriority, and see placement.md for the conditions of a handover."
+                "Check that every member has the same leaderPriority, and see docs/ensemble.md#several-zones-or-sites for the conditions of a handover."
             case let seconds?:
                 "leaderPriority waits for another \(seconds) s; aviary ensemble transfer moves the lead now."
             }

@@ -125,7 +125,7 @@ static void write_report(int number, const siginfo_t *info) {
     // Last, because a corrupt stack can crash the unwinder.
     unsigned count = 0;
     _Unwind_Backtrace(write_frame, &count);
-    write_field("Include these lines in a bug report. See ", "docs/crashes.md.");
+    write_field("Include these lines in a bug report. See ", "docs/operate.md#crash-reports.");
 }
 
 // MARK: Handling signals

@@ -8,7 +8,7 @@ package struct LastService: Hashable, Sendable {
     /// From this time on, connections are held only while the member synchronizes with a leader.
     package let searchDeadline: Int64
 
-    /// The upper bound of a connection's hold; see "Timeouts" in docs/protocol.md.
+    /// The upper bound of a connection's hold; see "Timeouts" in Sources/Zab/protocol.md.
     ///
     /// A learner's leader may still be running, and an idle client may have renewed its session a
     /// third of the timeout earlier. A leader's successor restarts all timeouts. Either way, five

@@ -8,7 +8,7 @@ struct PeerCapabilities: Hashable, Sendable {
     /// As a leader, the peer steps down this many milliseconds after it loses its quorum. If nil,
     /// it keeps serving for `syncLimit`, and must not be replaced any sooner.
     let leaderTimeout: Int64?
-    /// The peer applies the safety rules of docs/protocol.md: it reports whether it is recovering,
+    /// The peer applies the safety rules of Sources/Zab/protocol.md: it reports whether it is recovering,
     /// stores a history id, and answers pings during discovery.
     let appliesSafetyRules: Bool
     /// See `LogSummary.logsMoves`.

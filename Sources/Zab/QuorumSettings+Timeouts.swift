@@ -1,4 +1,4 @@
-/// All timeouts between members, in milliseconds. docs/protocol.md has the inequalities that they
+/// All timeouts between members, in milliseconds. Sources/Zab/protocol.md has the inequalities that they
 /// satisfy.
 extension QuorumSettings {
     var initTime: Int64 { initLimit * tickTime }

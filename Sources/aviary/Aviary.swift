@@ -45,7 +45,7 @@ struct Aviary: AsyncParsableCommand {
               aviary bench zk1:2181,zk2:2181,zk3:2181 --workload set
                   Measure how many writes any ZooKeeper ensemble takes.
 
-            docs/tools.md describes the commands for a server's files.
+            docs/data-directory.md#tools describes the commands for a server's files.
             """,
         version: Program.version,
         groupedSubcommands: [

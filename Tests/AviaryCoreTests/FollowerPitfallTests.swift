@@ -7,7 +7,7 @@ import Zab
 @testable import AviaryCore
 
 /// What a follower does for its clients and with its tree, by the numbers of the pitfalls in
-/// `docs/conformance/pitfalls.md`.
+/// `Tests/Pitfalls.md`.
 @Suite(.unit)
 struct FollowerPitfallTests {
     /// A client of a follower, whose session is the transaction with this zxid.

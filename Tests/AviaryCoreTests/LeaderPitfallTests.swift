@@ -7,7 +7,7 @@ import Zab
 @testable import AviaryCore
 
 /// What a leader does for the clients of its learners, by the numbers of the pitfalls in
-/// `docs/conformance/pitfalls.md`.
+/// `Tests/Pitfalls.md`.
 @Suite(.unit)
 struct LeaderPitfallTests {
     private let session = SessionID(0x100_0000_0000_0001)

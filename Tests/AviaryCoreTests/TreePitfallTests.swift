@@ -5,7 +5,7 @@ import Zab
 
 @testable import AviaryCore
 
-/// Applying and applying again, by the numbers of the pitfalls in `docs/conformance/pitfalls.md`.
+/// Applying and applying again, by the numbers of the pitfalls in `Tests/Pitfalls.md`.
 @Suite(.unit)
 struct TreePitfallTests {
     private let session = SessionID(7)

@@ -1,4 +1,4 @@
-/* The invariants of docs/protocol.md. Only the assertions and the assumptions read these variables. */
+/* The invariants of Sources/Zab/protocol.md. Only the assertions and the assumptions read these variables. */
 
 int ledEpochs;
 byte dueFrom[LAST_WRITE + 1];   /* the first epoch that has committed a write; 0 once no voter's disk holds it */

@@ -1,4 +1,4 @@
-/* The protocol of docs/protocol.md, for the Spin model checker. Scripts/model runs it.
+/* The protocol of Sources/Zab/protocol.md, for the Spin model checker. Scripts/model runs it.
 
    This file has the steps of a member. state.pml has the bounds and the variables, rules.pml the safety rules and the
    assumptions, invariants.pml the assertions, and symmetry.pml a reduction of the search.

@@ -1,4 +1,4 @@
-/* The safety rules and the assumptions of docs/protocol.md. Each WITHOUT_ switch removes a rule, or weakens it. */
+/* The safety rules and the assumptions of Sources/Zab/protocol.md. Each WITHOUT_ switch removes a rule, or weakens it. */
 
 #if HEAVY
 #define weight(set) (size(set) + size((set) & HEAVY))

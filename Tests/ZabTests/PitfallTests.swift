@@ -5,7 +5,7 @@ import Testing
 
 @testable import Zab
 
-/// By the numbers of the pitfalls in `docs/conformance/pitfalls.md`, where no other test has them.
+/// By the numbers of the pitfalls in `Tests/Pitfalls.md`, where no other test has them.
 @Suite(.unit)
 struct PitfallTests {
     /// Server 3, which leads epoch 2 with server 1 on link 10.

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Zab
 
-/// The safety rules of docs/protocol.md. Each test replays, from one member's side, the counterexample that the model
+/// The safety rules of Sources/Zab/protocol.md. Each test replays, from one member's side, the counterexample that the model
 /// in Tests/Protocol finds without the rule.
 @Suite(.unit)
 struct RecoveryRuleTests {

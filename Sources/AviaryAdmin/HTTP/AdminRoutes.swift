@@ -130,7 +130,7 @@ struct AdminRoutes: Sendable {
                 return (
                     "This is for administrators. Log in as one. To create the first, set "
                         + "DigestAuthenticationProvider.superDigest in zoo.cfg, or name a user in the key "
-                        + "administrators. See docs/administrators.md.",
+                        + "administrators. See docs/access.md.",
                     .unauthorized
                 )
             }

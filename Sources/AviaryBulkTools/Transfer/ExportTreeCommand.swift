@@ -10,7 +10,7 @@ struct ExportTreeCommand: AsyncParsableCommand {
         discussion: """
             Stop all clients first: the export is refused if a node changes while it runs. Ephemeral nodes, \
             /keeper and /zookeeper are left out. No node is changed, but reading a sequence counter needs \
-            the permission to create. docs/clickhouse.md has the procedure.
+            the permission to create. docs/applications.md#clickhouse has the procedure.
 
             Example:
               aviary migrate export tree.jsonl --server keeper1:9181

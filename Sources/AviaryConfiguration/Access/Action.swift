@@ -1,7 +1,7 @@
 /// Everything that a server does outside a session's ordinary requests, and who may ask for it.
 ///
 /// Words and routes find their action here, so one without a row is not served. The table in
-/// docs/administrators.md is generated from the rows, and `test_administrators` tries each entry.
+/// docs/access.md is generated from the rows, and `test_administrators` tries each entry.
 package enum Action: CaseIterable, Sendable {
     case monitor, sendListedWord, seeDigests, browse, edit
     case seeLoad, diagnose, seeMembers, seePrivate

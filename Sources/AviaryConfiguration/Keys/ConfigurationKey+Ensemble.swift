@@ -33,7 +33,7 @@ extension ConfigurationKey {
             note: "Aviary's own key.")
         ConfigurationKey(
             "leaderPriority", .leaderPriority,
-            "Which voters [should lead](placement.md#prefer-a-leader): pairs of a server id and a priority, the same on every member.",
+            "Which voters [should lead](ensemble.md#prefer-a-leader): pairs of a server id and a priority, the same on every member.",
             example: "1:10,2:10", note: "Aviary's own key.")
         ConfigurationKey(
             "holdConnections", .boolean(\.quorum.holdsConnections),

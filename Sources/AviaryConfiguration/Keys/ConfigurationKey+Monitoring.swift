@@ -8,12 +8,12 @@ extension ConfigurationKey {
             .oneOf(
                 \.minimumLogLevel,
                 ["trace", "debug", "info", "notice", "warning", "error", "critical"]),
-            "The lowest level that is logged. SIGHUP [reloads](top.md#reload-the-configuration) it.",
+            "The lowest level that is logged. SIGHUP [reloads](configuration.md#reload-the-configuration) it.",
             default: "`--log-level`", example: "debug", note: "Aviary's own key.")
         ConfigurationKey(
             "slowRequestThreshold",
             .number(\.core.slowRequestThresholdMilliseconds, of: "milliseconds"),
-            "A request that takes this long is recorded as [slow](top.md#why-requests-are-slow). 0 records none.",
+            "A request that takes this long is recorded as [slow](monitor.md#why-requests-are-slow). 0 records none.",
             note: "Aviary's own key.")
         ConfigurationKey(
             "admin.enableServer", .boolean(\.admin.isEnabled),
@@ -24,12 +24,12 @@ extension ConfigurationKey {
             default: "127.0.0.1", example: "0.0.0.0", note: "Apache: all addresses.")
         ConfigurationKey(
             "admin.hostNames", .optionalText(\.admin.hostNames),
-            "The [names](console.md#host-names) by which browsers and proxies call it, comma-separated.",
+            "The [names](monitor.md#host-names) by which browsers and proxies call it, comma-separated.",
             example: "zk1.example.com", note: "Aviary's own key.")
         ConfigurationKey(
             AdminConfiguration.NodeAccess.key,
             .oneOf(\.admin.nodeAccessText, AdminConfiguration.NodeAccess.allCases.map(\.rawValue)),
-            "[Who sees nodes](administrators.md#nodes-on-the-admin-port) there: with `closed` only administrators and grantees, with `open` everybody whom the ACLs and `enforce.auth` allow.",
+            "[Who sees nodes](access.md#nodes-on-the-admin-port) there: with `closed` only administrators and grantees, with `open` everybody whom the ACLs and `enforce.auth` allow.",
             default: "administrators, and clients on loopback", example: "closed",
             note: "Aviary's own key."
         )

@@ -104,7 +104,7 @@ extension ConfigurationKey {
             example: "/etc/aviary/session-secret-2", note: "Aviary's own key.")
         ConfigurationKey(
             "administrators", .family,
-            "The [administrators](administrators.md) besides the superusers: `digest`, `sasl` or `x509` identities, with semicolons.",
+            "The [administrators](access.md) besides the superusers: `digest`, `sasl` or `x509` identities, with semicolons.",
             example: "sasl:ops;x509:CN=ops,O=orders", note: "Aviary's own key.")
         ConfigurationKey(
             EnsembleSettings.blockedKey, .family,

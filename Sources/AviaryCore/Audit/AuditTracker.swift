@@ -1,7 +1,7 @@
 import AviaryWire
 import Zab
 
-/// Decides which member writes the audit lines of a change: see docs/decisions/0025-audit-lines-survive.md.
+/// Decides which member writes the audit lines of a change: see Design/0025-audit-lines-survive.md.
 struct AuditTracker: ~Copyable, Sendable {
     /// A write of one of this server's clients, which will become a transaction.
     struct Request: Sendable {

@@ -1,4 +1,4 @@
-/// Which of ClickHouse Keeper's extensions a connection gets. See docs/clickhouse.md.
+/// Which of ClickHouse Keeper's extensions a connection gets. See docs/applications.md#clickhouse.
 enum Dialect: Sendable {
     /// The initial state, left at the first request other than authentication or a ping.
     case undecided

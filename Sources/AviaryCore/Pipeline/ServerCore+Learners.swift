@@ -86,7 +86,7 @@ extension ServerCore {
     }
 
     /// Processes a forwarded request. Every request except a sync becomes a transaction, even a
-    /// rejected request, because the learner waits for a commit (docs/conformance/pitfalls.md,
+    /// rejected request, because the learner waits for a commit (Tests/Pitfalls.md,
     /// H.29).
     private mutating func process(
         _ request: borrowing RequestRun.Header, body record: RawSpan, over link: LinkID
@@ -96,7 +96,7 @@ extension ServerCore {
             session: request.session, identities: request.identities ?? [], xid: request.cxid,
             connection: nil, link: link)
         // An Apache leader accepts any opcode, and a check outside a multi (opcode 13) takes the
-        // ensemble down (docs/conformance/pitfalls.md, H.9).
+        // ensemble down (Tests/Pitfalls.md, H.9).
         guard let code, code.kind == .write || code.kind == .keeperWrite || code.kind == .ofServers
         else {
             proposeError(.unimplemented, code ?? .error, for: origin)

@@ -87,7 +87,7 @@ extension ServerCore {
     }
 
     /// Answers a client or a learner that resumes a valid session, once no earlier write of it can
-    /// still take effect. See docs/decisions/0035-connections-outlast-leaders.md.
+    /// still take effect. See Design/0035-connections-outlast-leaders.md.
     mutating func confirmSession(
         _ id: SessionID, for connection: ConnectionID? = nil, over link: LinkID? = nil
     ) {

@@ -4,7 +4,7 @@ import NIOCore
 import Zab
 
 /// Keeps clients connected while their member has no leader. See
-/// docs/decisions/0035-connections-outlast-leaders.md.
+/// Design/0035-connections-outlast-leaders.md.
 ///
 /// A held connection is answered nothing. Its events, and the replies to writes that turn up in the
 /// log, collect in its outbox, which is discarded if the connection is closed.

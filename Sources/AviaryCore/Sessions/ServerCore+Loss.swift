@@ -2,7 +2,7 @@ import AviaryWire
 import NIOCore
 import Zab
 
-/// Ends all sessions after committed writes may have been lost (rule 10 of docs/protocol.md). A client
+/// Ends all sessions after committed writes may have been lost (rule 10 of Sources/Zab/protocol.md). A client
 /// could otherwise go on holding a lock whose node is gone.
 ///
 /// The lineage marks the epoch that follows a loss, and a write to `/zookeeper` records that the sessions

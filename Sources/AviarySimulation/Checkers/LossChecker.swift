@@ -2,7 +2,7 @@ import AviaryCore
 import AviaryWire
 import Zab
 
-/// What rule 10 of docs/protocol.md is checked against. It relies on the leaders' reports, and not on
+/// What rule 10 of Sources/Zab/protocol.md is checked against. It relies on the leaders' reports, and not on
 /// the marks in their lineages.
 struct LossChecker {
     /// The sessions in the tree of a leader that has reported a loss, and the latest epoch at the time.

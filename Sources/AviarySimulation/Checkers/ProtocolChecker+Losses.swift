@@ -6,7 +6,7 @@ import Zab
 /// committed transaction only for one of the reasons in `Loss`. The history has then forked, and no
 /// server may switch forks without an operator.
 extension ProtocolChecker {
-    /// Why a committed transaction may be missing; see "Assumptions" in docs/protocol.md.
+    /// Why a committed transaction may be missing; see "Assumptions" in Sources/Zab/protocol.md.
     enum Loss {
         /// No voter's disk holds the transaction any more.
         case everyCopy

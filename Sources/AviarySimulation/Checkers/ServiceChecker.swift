@@ -61,7 +61,7 @@ struct ServiceChecker {
     private func checkHold(of client: SimulatedClient, by server: LiveServer, in world: Simulator) {
         let member = world.members[server.member]
         let logged = server.core.tree.sessions[client.session].map { Int64($0) * 1000 }
-        // See "Timeouts" in docs/protocol.md: only a former leader may hold for more than a quarter.
+        // See "Timeouts" in Sources/Zab/protocol.md: only a former leader may hold for more than a quarter.
         let twelfths: Int64 = server.ledUntil >= client.connectedAt ? 7 : 3
         let safe = min(client.timeout, logged ?? .max) * twelfths / 12
         let limit = server.hasMetLeader ? safe : min(safe, 2 * Self.leaderTimeout(of: member))

@@ -9,7 +9,7 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     /// ZOOKEEPER-4882.
     case ignoresWriteErrors = "ignores-write-errors"
     case commitsOutOfOrder = "commits-out-of-order"
-    /// H.1 in docs/conformance/pitfalls.md; related to ZOOKEEPER-1549.
+    /// H.1 in Tests/Pitfalls.md; related to ZOOKEEPER-1549.
     case keepsSnapshots = "keeps-snapshots"
     /// ZOOKEEPER-3642 and 2872.
     case installsInMemory = "installs-in-memory"
@@ -17,7 +17,7 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     case keepsOldLog = "keeps-old-log"
     /// ZOOKEEPER-2307 and 1653.
     case losesEpochs = "loses-epochs"
-    /// H.9 in docs/conformance/pitfalls.md.
+    /// H.9 in Tests/Pitfalls.md.
     case proposesForeignRequests = "proposes-foreign-requests"
     /// ZOOKEEPER-4925.
     case skipsHistory = "skips-history"

@@ -168,7 +168,7 @@ extension Simulator {
     }
 
     /// Whether a member may lose its data. During reconfigurations the checkers can follow only one
-    /// history, so losses stay within the assumptions of docs/protocol.md: the members that lost
+    /// history, so losses stay within the assumptions of Sources/Zab/protocol.md: the members that lost
     /// data never form a quorum of any configuration that a member uses, or would use after losing
     /// its disk.
     func mayLoseData(of index: Int) -> Bool {

@@ -138,7 +138,7 @@ extension Simulator {
 
     /// A quorum of voters that have served in the surviving history, and have lost nothing since.
     private var completeQuorum: [ServerID]? {
-        // Rule 8 in docs/protocol.md: if another history is present, a voter without transactions
+        // Rule 8 in Sources/Zab/protocol.md: if another history is present, a voter without transactions
         // counts as recovering.
         let group = checker.voters.filter {
             isCompleteVoter($0) && (!hadOtherHistory || checker.replicas[$0].log != .start)

@@ -232,7 +232,7 @@ extension Simulator {
 
     /// Occasionally adds an invalid forwarded request. Apache learners do forward such requests: a
     /// `check` outside a multi permanently breaks an Apache ensemble (H.9 in
-    /// docs/conformance/pitfalls.md).
+    /// Tests/Pitfalls.md).
     private func addForeign(_ message: LearnerMessage, to bytes: inout ByteBuffer) {
         guard knobs.hasForeignRequests, case .requests(let run) = message,
             var request = run.requests.last, oneIn(10)

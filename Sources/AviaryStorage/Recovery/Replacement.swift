@@ -5,7 +5,7 @@ import AviaryWire
 /// The snapshot is written and synced under its temporary name, and then a marker file that names
 /// it is written. The marker is the commit point, after which all other files are set aside. No
 /// entry of an old log may ever be replayed on the new snapshot, and an older snapshot and later
-/// logs must not look like one history (ZOOKEEPER-3642; docs/conformance/pitfalls.md, H.3).
+/// logs must not look like one history (ZOOKEEPER-3642; Tests/Pitfalls.md, H.3).
 ///
 /// Apache's server does not recognize the marker, and may be started on the directory at any point.
 /// If the snapshot is newer than all other data, it is renamed into place first, and Apache's

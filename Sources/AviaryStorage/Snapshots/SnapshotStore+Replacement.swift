@@ -6,7 +6,7 @@ extension SnapshotStore where Files: ~Copyable {
     /// digest, last zxid and node stats.
     ///
     /// The caller must cancel any pending snapshot of a later tree. Deviation: ZooKeeper 3.9.5
-    /// keeps later snapshots when it truncates the log (docs/conformance/pitfalls.md, H.1).
+    /// keeps later snapshots when it truncates the log (Tests/Pitfalls.md, H.1).
     ///
     /// - Parameter number: the number for `ReplacedFiles`.
     /// - Throws: `missing`, with nothing changed, if the tree at `zxid` cannot be recovered from

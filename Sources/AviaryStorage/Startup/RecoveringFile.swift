@@ -1,5 +1,5 @@
 /// A marker file that a member creates when it starts without data, and removes once it has
-/// synchronized with a leader and entered that leader's epoch. See rule 1 of docs/protocol.md.
+/// synchronized with a leader and entered that leader's epoch. See rule 1 of Sources/Zab/protocol.md.
 package enum RecoveringFile {
     package static let name = "recovering"
 

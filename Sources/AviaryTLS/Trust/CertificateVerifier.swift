@@ -25,7 +25,7 @@ struct CertificateRefusal: Error, Hashable, CustomStringConvertible {
     var description: String { "certificate \(name) \(reason)" }
 }
 
-/// Verifies peers' certificate chains. See docs/decisions/0023-whose-certificate-is-good.md.
+/// Verifies peers' certificate chains. See Design/0023-whose-certificate-is-good.md.
 final class CertificateVerifier: Sendable {
     let trust: TrustStore
     private let revocations: RevocationList?

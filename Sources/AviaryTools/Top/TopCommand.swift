@@ -20,7 +20,7 @@ struct TopCommand: AsyncParsableCommand {
             the history. Apache's servers cannot be measured.
 
             A server answers administrators, and anyone if load is in its 4lw.commands.whitelist. \
-            A server without that key also answers over loopback. See docs/top.md.
+            A server without that key also answers over loopback. See docs/monitor.md#who-causes-the-load.
 
             Examples:
               aviary top zk1:2181

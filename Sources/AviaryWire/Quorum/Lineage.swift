@@ -21,7 +21,7 @@ package struct Lineage: Hashable, Sendable {
         /// and passed on even by members that do not know its meaning.
         private static let lossMark: UInt64 = 0x1055_1055
 
-        /// Whether committed writes may be missing before this epoch (rule 10 of docs/protocol.md).
+        /// Whether committed writes may be missing before this epoch (rule 10 of Sources/Zab/protocol.md).
         package var followsLoss: Bool { nonce >> 32 == Self.lossMark }
 
         /// Turns a random number into a nonce, avoiding 0 and a prefix that earlier releases use to

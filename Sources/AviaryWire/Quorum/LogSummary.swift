@@ -17,7 +17,7 @@ package struct HistoryID: Hashable, Sendable {
 ///
 /// It is appended after a record's standard fields, where ZooKeeper ignores it.
 package struct LogSummary: Hashable, Sendable {
-    /// Whether the sender's data is known to be complete; see docs/protocol.md.
+    /// Whether the sender's data is known to be complete; see Sources/Zab/protocol.md.
     package enum Standing: Int32, Sendable {
         case complete, recovering
         /// The sender is recovering, and its damaged files may hold the only copy of some

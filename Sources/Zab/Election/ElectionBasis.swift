@@ -71,7 +71,7 @@ struct Attendance {
     }
 }
 
-/// Why a set of voters is enough to begin an epoch; see docs/protocol.md.
+/// Why a set of voters is enough to begin an epoch; see Sources/Zab/protocol.md.
 enum ElectionBasis: Hashable, Sendable {
     /// Every quorum that has acknowledged a write has a complete voter among them.
     case quorum

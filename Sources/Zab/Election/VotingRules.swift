@@ -25,7 +25,7 @@ struct FailedLeaders: Hashable, Sendable {
 }
 
 /// The rules for which votes count, and for this server's initial vote; see "Elections" in
-/// docs/protocol.md.
+/// Sources/Zab/protocol.md.
 extension FastLeaderElection {
     func verdict(on incoming: Notification, from sender: ServerID, at now: Instant) -> VoteVerdict {
         let (vote, verifier) = (Vote(incoming), membership.verifier)

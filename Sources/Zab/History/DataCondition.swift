@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// How far a member can trust its own data; see docs/protocol.md.
+/// How far a member can trust its own data; see Sources/Zab/protocol.md.
 package enum DataCondition: Hashable, Sendable {
     /// The member still has everything that it has acknowledged or promised.
     case complete

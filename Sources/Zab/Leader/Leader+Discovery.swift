@@ -1,7 +1,7 @@
 import AviaryWire
 
 /// Discovery: how a leader chooses its epoch, and which learners it sends LEADERINFO to.
-/// docs/protocol.md has the rules.
+/// Sources/Zab/protocol.md has the rules.
 ///
 /// Source: ZAB paper, phase 1; Leader.getEpochToPropose and waitForEpochAck, ZooKeeper 3.9.5.
 extension Leader {

@@ -16,7 +16,7 @@ struct MigrateCommand: ParsableCommand {
               aviary migrate check /etc/aviary
                   After the swap, compare the two servers.
 
-            docs/migrate.md has the procedure for Apache, and docs/clickhouse.md that for Keeper.
+            docs/migrate.md has the procedure for Apache, and docs/applications.md#clickhouse that for Keeper.
             """,
         subcommands: [MigrateApacheCommand.self] + ToolCommands.migration,
         defaultSubcommand: MigrateApacheCommand.self)

@@ -70,7 +70,7 @@ struct SimulateCommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Take settings and faults from this file; see docs/simulation.md.", valueName: "file")
+            "Take settings and faults from this file; see Tests/simulation.md.", valueName: "file")
     )
     var scenario: String?
 

@@ -62,7 +62,7 @@ class Signals(CrashCase):
                 self.assertRegex(
                     server.log.read_text(),
                     rf"(?s)aviary crashed: {name}, sent by process {os.getpid()}\n"
-                    rf".*version: {version}.*build id: {build}\n.*#0 .*#1 .*docs/crashes.md",
+                    rf".*version: {version}.*build id: {build}\n.*#0 .*#1 .*docs/operate.md#crash-reports",
                 )
 
     def test_a_full_log_pipe_does_not_keep_a_crashed_server_alive(self):

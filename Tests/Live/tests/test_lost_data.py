@@ -1,4 +1,4 @@
-"""No acknowledged write is given up while a copy may exist: the rules of docs/protocol.md, with TLS between members."""
+"""No acknowledged write is given up while a copy may exist: the rules of Sources/Zab/protocol.md, with TLS between members."""
 
 import re
 import shutil

@@ -139,7 +139,7 @@ class Run:
             self.note(f'member {member.identity}: {mode or "not serving"}')
 
     def leader_possible(self, since):
-        """The first moment at which docs/protocol.md allows a leader, if each member took part from its time in
+        """The first moment at which Sources/Zab/protocol.md allows a leader, if each member took part from its time in
         `since`. One that stayed out before does not count."""
         times = {member.identity: since.get(member, math.inf) for member in self.ensemble.members}
         complete = [at for identity, at in times.items() if identity not in self.empty | self.out]

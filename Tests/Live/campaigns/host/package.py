@@ -48,7 +48,7 @@ class Life(PackageCase):
     def crash(self):
         self.guest.run("systemctl kill --signal ABRT aviary")
         self.guest.wait_for("aviary shell --quiet get /kept | grep value")
-        self.assertRegex(self.journal("crit"), "(?s)^aviary crashed: SIGABRT.*#0 .*docs/crashes.md")
+        self.assertRegex(self.journal("crit"), "(?s)^aviary crashed: SIGABRT.*#0 .*docs/operate.md#crash-reports")
 
     def mistype(self):
         self.guest.run("echo tickTime=never >> /etc/aviary/zoo.cfg")
