@@ -5,8 +5,12 @@ import os
 import re
 import shutil
 import socket
+import socketserver
 import struct
+import subprocess
+import sys
 import tempfile
+import threading
 import types
 import unittest
 import unittest.mock
@@ -16,6 +20,7 @@ from comparison import __main__ as program, pages, results, steal
 from comparison.bench import Bench
 from comparison.features import measure, rows as feature_rows, traffic
 from comparison.features.inputs import Inputs
+from comparison.features.relay import Relay
 from comparison.load import checked, complaint, median
 from comparison.options import BENCHMARKS, DOCS, parse
 from comparison.pages import features as features_page, overview
@@ -354,7 +359,7 @@ class Features(unittest.TestCase):
     def page(self, found):
         """`found` has the figures of Aviary and of Apache at both sizes, by row."""
         def samples(figure):
-            return [{'cpu_us_per_op': figure, 'round_trips': figure}] if isinstance(figure, int) else figure
+            return [{'cpu_us_per_op': figure}] if isinstance(figure, int) else figure
 
         measured = {name: {str(size): dict(zip(SERVERS, map(samples, figures)))
                            for size, figures in zip(feature_rows.ROWS[name].sizes, zip(*servers))}
@@ -374,6 +379,36 @@ class Features(unittest.TestCase):
         self.assertRegex(text, r'\| get \|.* request \| \*\*failed\*\* \|.*\| \*\*failed\*\* \|\n')
         self.assertEqual(2, text.count('| unknown |'))
         self.assertIn('Aviary failed in get at 5000: it broke.', text)
+
+    def test_round_trips_have_a_limit(self):
+        def page(count):
+            return self.page({'tree': [([{'cpu_us_per_op': 2, 'round_trips': count}], 2)]})
+
+        self.assertIn('| 60/- | met |', page(60))
+        self.assertIn('| 61/- | **round-trips** |', page(61))
+
+    def test_the_cost_of_a_process_without_nodes_is_subtracted(self):
+        def reduced(tiny):
+            return measure.without_fixed_cost({'a': [{'cpu_us_per_op': 12}]}, 110, {'a': tiny})['a']
+
+        self.assertEqual([{'cpu_us_per_op': 3.2, 'fixed_us': 1000}], reduced([{'cpu_us_per_op': 100}]))
+        self.assertIsNone(reduced([{'cpu_us_per_op': 200}])[0]['cpu_us_per_op'])
+        self.assertEqual(FAILED, reduced(FAILED))
+
+    def test_the_relay_counts_a_round_trip_for_each_wait(self):
+        class Echo(socketserver.BaseRequestHandler):
+            def handle(self):
+                while data := self.request.recv(100):
+                    self.request.sendall(data)
+
+        with socketserver.TCPServer(('127.0.0.1', 0), Echo) as server:
+            threading.Thread(target=server.handle_request, daemon=True).start()
+            relay = Relay(server.server_address[1])
+            with relay.running(), socket.create_connection(relay.server_address, 10) as client, client.makefile('rb') as file:
+                for requests in (b'a', b'bcd', b'ef'):
+                    client.sendall(requests)
+                    self.assertEqual(requests, file.read(len(requests)))
+        self.assertEqual(3, relay.round_trips)
 
     def test_a_seed_determines_the_inputs(self):
         def drawn(seed):
@@ -411,8 +446,8 @@ class Features(unittest.TestCase):
         self.assertEqual({'aviary': [{'cpu_us_per_op': 1}] * 2, 'apache': FAILED},
                          measure.compare(builds, feature_rows.Row('r', 1, '', '', samples), 1, 0, 2))
 
-    def test_rows_are_chosen_by_pattern_or_group_with_their_baselines(self):
-        chosen = parse(['--only', 'features', '--rows', 'get-ip*,starts'])
+    def test_rows_are_chosen_by_pattern_with_their_baselines(self):
+        chosen = parse(['--only', 'features', '--rows', 'get-ip*,start-*'])
         self.assertEqual(['get', 'get-ipv4', 'get-ipv6', 'start-log', 'start-snapshot'], [r.name for r in chosen.features])
         with self.assertRaises(SystemExit), contextlib.redirect_stderr(io.StringIO()):
             parse(['--only', 'features', '--rows', 'got'])
@@ -429,6 +464,11 @@ class CommandLine(unittest.TestCase):
         chosen = parse(['--only', 'start,reads,get', '--topology', 'single'])
         self.assertEqual((['reads-single', 'start'], ['get']), (chosen.units, chosen.workloads))
         self.assertEqual((5, 3.0, DOCS), (chosen.rounds, chosen.seconds, chosen.out))
+
+    def test_no_imported_module_takes_an_option_for_itself(self):
+        code = 'from comparison import __main__ as program; print(*program.options.parse().servers)'
+        said = subprocess.check_output([sys.executable, '-B', '-c', code, '--server', 'aviary'], cwd=BENCHMARKS, text=True)
+        self.assertEqual('aviary', said.strip())
 
     def test_the_default_peer_runs_from_the_jars_of_apache(self):
         self.assertIn("-cp '/some jars/*' ", parse(['--apache', '/some jars']).servers['apache'])

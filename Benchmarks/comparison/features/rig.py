@@ -1,12 +1,14 @@
 """The servers that rows share, and what a row is given to measure one of them at one size."""
 
 import contextlib
+import functools
 import hashlib
 import pathlib
 import re
 import shlex
+import time
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, TypeVar
+from typing import Any, Literal, TypeVar
 
 import harness
 from harness import bulk, options, rawclient
@@ -21,11 +23,16 @@ from .inputs import Inputs
 Sample = dict[str, Any]
 Samples = Iterator[Sample]
 Shared = TypeVar("Shared")
+# One of the two servers that rows share, or a new one.
+Place = Literal["plain", "tls", "own"]
 
 CONNECTIONS = 16
 # Sessions are idle while other servers have their turn.
 SESSION_MILLISECONDS = 600_000
 LONGEST_REPLY_SECONDS = 60
+LONGEST_REPEATED_SECONDS = 1.0
+# A process at this size shows what it costs apart from its nodes.
+TINY_SIZE = 10
 USER, PASSWORD = "bench", "secret"
 SETTINGS = (
     *storage.LOGS,
@@ -40,11 +47,21 @@ def sample(cpu_seconds: float, units: float) -> Sample:
     return {"cpu_us_per_op": round(cpu_seconds * 1e6 / units, 4)}
 
 
+def while_cheap(take: Callable[[], Sample]) -> Samples:
+    """One sample, and more until a second has passed. A long one varies little anyway."""
+    spent = 0.0
+    while spent < LONGEST_REPEATED_SECONDS:
+        began = time.monotonic()
+        taken = take()
+        spent += time.monotonic() - began
+        yield taken
+
+
 class Build:
     """Apache or a build of Aviary, with the servers and files that its rows share."""
 
     def __init__(self, bench: Bench, name: str, folder: str) -> None:
-        self.bench, self.name, self.folder = bench, name, pathlib.Path(folder)
+        self.bench, self.name, self.folder = bench, name, pathlib.Path(folder).resolve()
         self.is_apache: bool = harness.is_apache(bench.servers[name])
         self.made: dict[object, Any] = {}
 
@@ -63,20 +80,19 @@ class Build:
         made: Shared = self.made[key]
         return made
 
-    def server(self, purpose: str) -> "Server":
-        return self.once(purpose, lambda: Server(self, purpose))
-
 
 class Server:
-    """Only the one for "tls" has a secure port, since that makes Apache use Netty on all of its ports."""
+    """A secure port makes Apache use Netty on all of its ports, so the other rows have a server without one."""
 
-    def __init__(self, build: Build, purpose: str) -> None:
-        bench, folder = build.bench, build.folder / purpose
-        self.is_secure = purpose == "tls"
+    def __init__(self, build: Build, folder: pathlib.Path, place: Place) -> None:
+        bench, self.is_secure, self.is_cold = build.bench, place == "tls", build.is_apache
         self.secure_port, self.admin_port = bench.ports.take(2)
         command, settings = (tls.commands(bench) if self.is_secure else bench.servers)[build.name], list(SETTINGS)
         if self.is_secure:
             settings += [*options.tls_settings(self.secure_port), harness.NETTY_FACTORY]
+        if place == "own":
+            # These rows count no time of writes, and need not wait for the disk.
+            settings.append("forceSync=no")
 
         logins = build.folder / "jaas.conf"
         module = "org.apache.zookeeper.server.auth.DigestLoginModule"
@@ -110,14 +126,24 @@ class Server:
 class Trial(contextlib.ExitStack):
     """One row at one size on one build. Its end removes its sessions and nodes, so that rows do not affect others."""
 
-    def __init__(self, build: Build, purpose: str, size: int, seed: str) -> None:
+    def __init__(self, build: Build, place: Place, size: int, seed: str) -> None:
         super().__init__()
-        self.build, self.purpose, self.size = build, purpose, size
+        self.build, self.place, self.size = build, place, size
         self.inputs = Inputs(seed)
 
-    @property
+    @functools.cached_property
+    def folder(self) -> pathlib.Path:
+        return pathlib.Path(self.enter_context(self.build.bench.folder("trial"))).resolve()
+
+    @functools.cached_property
     def server(self) -> Server:
-        return self.build.server(self.purpose)
+        # Apache takes seconds to start, and none of its tools depends on the rest of the tree.
+        if self.place == "own" and not self.build.is_apache:
+            server = Server(self.build, self.folder, self.place)
+            self.callback(server.member.stop)
+            return server
+
+        return self.build.once(self.place, lambda: Server(self.build, self.build.folder / self.place, self.place))
 
     def connect(self, count: int = CONNECTIONS) -> list[RawClient]:
         clients = [self.server.connect() for _ in range(count)]

@@ -7,14 +7,16 @@ from typing import NamedTuple
 
 from harness.rawclient import EPHEMERAL
 
-from . import serving, traffic
-from .rig import Samples, Trial
+from . import commands, console, serving, traffic
+from .commands import runs
+from .rig import Place, Samples, Trial
 from .serving import laps
 
 GROWTH = 10
 MAXIMUM_GROWTH = 1.5
 MAXIMUM_SHARE_OF_APACHE = 0.5
 MAXIMUM_TIMES_BASELINE = 2
+MAXIMUM_ROUND_TRIPS = 60
 
 
 class Row(NamedTuple):
@@ -25,12 +27,13 @@ class Row(NamedTuple):
     # What the CPU time is divided by.
     unit: str
     samples: Callable[[Trial], Samples]
-    # Rows with the same purpose share a server.
-    purpose: str = "plain"
+    place: Place = "plain"
     has_counterpart: bool = True
     must_beat_apache: bool = True
     # The same work with the open ACL.
     baseline: str | None = None
+    # Whether each sample is a new process, whose cost with a tiny tree is subtracted.
+    is_process: bool = False
 
     @property
     def sizes(self) -> tuple[int, int]:
@@ -83,12 +86,71 @@ ACLS = [
     Row("multi-50-acls", 512, "nodes", "node", three_entries(acl_count=50, in_multis=True), baseline="multi-create"),
 ]
 
-STARTS = [
-    Row("start-log", 10_000, "nodes", "node", partial(serving.starts, from_log=True)),
-    Row("start-snapshot", 10_000, "nodes", "node", partial(serving.starts, from_log=False)),
+
+def process(name: str, nodes: int, samples: Callable[[Trial], Samples], has_counterpart: bool = False) -> Row:
+    return Row(name, nodes, "nodes", "node", samples, "own", has_counterpart, is_process=True)
+
+
+# Each has 2,000 nodes as one of its sizes, for its round trips.
+COMMANDS = [
+    process("ls", 2000, runs(commands.listing, "ls", "-R"), has_counterpart=True),
+    process("tree", 2000, runs(commands.listing, "tree")),
+    process("du", 2000, runs(commands.listing, "du", "--depth", "9")),
+    process("find", 2000, runs(commands.listing, "find", "--larger", "1")),
+    process("setacl", 200, runs(commands.set_acls), has_counterpart=True),
+    process("deleteall", 2000, runs(commands.delete_all), has_counterpart=True),
+    process("export", 2000, runs(commands.export)),
+    process("import", 2000, runs(commands.import_new, "plain")),
+    process("import-parents", 200, runs(commands.import_new, "parents")),
+    process("import-acls", 200, runs(commands.import_new, "acls")),
+    process("import-overwrite", 200, runs(commands.import_over)),
+    process("restore-subtree", 2000, runs(commands.restore_subtree, "plain")),
+    process("restore-subtree-parents", 200, runs(commands.restore_subtree, "parents")),
+    process("tenant-close", 200, runs(commands.close_tenant)),
+    process("migrate-export", 2000, runs(commands.migrate_export)),
+    process("changes", 2000, runs(commands.changes, False)),
 ]
 
-GROUPS = {"requests": REQUESTS, "acls": ACLS, "starts": STARTS}
+FILES = [
+    process("start-log", 5000, partial(serving.starts, from_log=True), has_counterpart=True),
+    process("start-snapshot", 5000, partial(serving.starts, from_log=False), has_counterpart=True),
+    process("backup", 5000, runs(commands.on_files, "backup", "{data}", "new")),
+    process("backup-network", 5000, runs(commands.download)),
+    process("restore", 5000, runs(commands.on_files, "restore", "{data}", "new")),
+    process("verify", 5000, runs(commands.on_files, "data", "verify", "{data}")),
+    process("snapshot", 5000, runs(commands.print_file, "snapshot", "server.SnapshotFormatter"), has_counterpart=True),
+    process("snapshot-diff", 5000, runs(commands.compare_snapshots), has_counterpart=True),
+    process("log", 5000, runs(commands.print_file, "log", "server.persistence.TxnLogToolkit"), has_counterpart=True),
+    process("migrate-import", 2000, runs(commands.migrate_import)),
+]
+
+own = partial(Row, place="own", has_counterpart=False)
+route = partial(laps, console.on_tree)
+CONSOLE = [
+    own("metrics", 2000, "nodes", "request", route("/metrics", "znode_count", is_per_node=False)),
+    own("api-overview", 2000, "nodes", "request", laps(console.overview)),
+    own("api-node", 2000, "nodes", "request", route("/api/node?path={path}", "{name}", is_per_node=False)),
+    own("api-children", 2000, "children", "request", laps(console.children)),
+    own("api-search", 2000, "nodes", "node", route("/api/search?text={name}", "{path}")),
+    own("api-export", 2000, "nodes", "node", route("/api/export?path={top}", "{name}")),
+    own("api-below", 500, "nodes", "node", route("/api/below?path={top}", '"count" : {count},')),
+    own("api-history", 2000, "nodes", "node", route("/api/history?path={path}", "create")),
+    own("api-watches", 2000, "watches", "watch", laps(console.watches)),
+    own("api-sessions", 16, "sessions", "session", laps(console.sessions)),
+    own("feed-nodes", 2000, "nodes", "node", runs(commands.changes, False, of_server=True)),
+    own("feed-changes", 2000, "changes", "change", runs(commands.changes, True, of_server=True)),
+]
+
+CLIENT = [
+    own("client-lone", 10, "nodes", "request", commands.client("get", "--nodes")),
+    own("client-get", 100, "pipelined", "request", commands.client("get", "--depth")),
+    own("client-set", 100, "pipelined", "request", commands.client("set", "--depth")),
+    own("client-get-large", 100, "kB", "kB", commands.client("get", "--size", scale=1000, depth=8)),
+]
+
+GROUPS = {
+    "requests": REQUESTS, "acls": ACLS, "commands": COMMANDS, "files": FILES, "console": CONSOLE, "client": CLIENT,
+}
 ROWS = {row.name: row for rows in GROUPS.values() for row in rows}
 
 

@@ -2,7 +2,6 @@
 
 import base64
 import concurrent.futures
-import functools
 import hashlib
 import itertools
 import time
@@ -12,19 +11,34 @@ from typing import Any, NamedTuple
 from harness import bulk, rawclient
 from harness.rawclient import RawClient
 
-from ..sections.storage import Stored
+from ..sections.storage import LOGS, Stored
 from ..servers import Failed
 from . import traffic
-from .inputs import ALL_PERMISSIONS
-from .rig import CONNECTIONS, PASSWORD, USER, Samples, Trial, log_in_with_sasl, sample
+from .inputs import ALL_PERMISSIONS, Inputs
+from .rig import (
+    CONNECTIONS,
+    LONGEST_REPLY_SECONDS,
+    PASSWORD,
+    USER,
+    Sample,
+    Samples,
+    Trial,
+    log_in_with_sasl,
+    sample,
+    while_cheap,
+)
 from .traffic import Batch, Request, batch, chunks, play
 
 # Requests in flight on each connection, as in the published workloads.
 DEPTH = 32
 ROUND_SECONDS = 0.1
-MAXIMUM_WARM_UP_ROUNDS = 12
-# Java is warm once its compiler takes less than this share of the server's CPU time.
+# Java's first row warms up the code that all rows share.
+FIRST_WARM_UP_SECONDS = 10
+# After that, a row is warm once the compiler takes less than this share of the server's CPU time, or at the limit.
+LONGEST_WARM_UP_SECONDS = 1.5
 WARM_COMPILER_SHARE = 0.1
+# Later rows read the same files, which a purge after a start would change.
+KEEPING_LOGS = (*LOGS, "autopurge.purgeInterval=0")
 
 
 class Lap(NamedTuple):
@@ -38,14 +52,19 @@ def laps(prepare: Callable[..., Lap], *arguments: Any, **options: Any) -> Callab
     def samples(trial: Trial) -> Samples:
         lap, server = prepare(trial, *arguments, **options), trial.server
 
-        def one_round() -> tuple[float, float]:
-            before, end, units = server.cpu_seconds(), time.monotonic() + ROUND_SECONDS, 0.0
+        def one_round(seconds: float = ROUND_SECONDS) -> tuple[float, float]:
+            before, end, units = server.cpu_seconds(), time.monotonic() + seconds, 0.0
             while not units or time.monotonic() < end:
                 lap.run()
                 units += lap.units
             return server.cpu_seconds() - before, units
 
-        for _ in range(trial.build.bench.pick(MAXIMUM_WARM_UP_ROUNDS, 1)):
+        if server.is_cold:
+            one_round(trial.build.bench.pick(FIRST_WARM_UP_SECONDS, 0))
+            server.is_cold = False
+
+        end = time.monotonic() + trial.build.bench.pick(LONGEST_WARM_UP_SECONDS, ROUND_SECONDS)
+        while time.monotonic() < end:
             compiled = server.compiler_seconds()
             seconds, _ = one_round()
             if server.compiler_seconds() - compiled < WARM_COMPILER_SHARE * seconds:
@@ -240,42 +259,58 @@ def sessions(trial: Trial, with_sasl: bool = False) -> Lap:
 # MARK: starts
 
 
-def stored_tree(trial: Trial) -> tuple[Stored, Request]:
-    """A stopped server whose log has a transaction for each node, and a request that needs the last of them."""
-    server = Stored(trial.build.bench, trial.build.name, trial.build.folder / f"start-{trial.size}")
-    nodes = trial.inputs.tree("", trial.size)
-    server.start()
-    trial.build.bench.note_version(server.ensemble)
+class StoredTree(NamedTuple):
+    """A stopped server whose log has a transaction for each node."""
 
-    client = server.member.client(limit=60)
-    play(interleave([client], [[traffic.create(path, value) for path, value in nodes.items()]], depth=500))
-    client.close_session()
+    server: Stored
+    nodes: dict[str, bytes]
 
-    server.stop()
-    server.forget_snapshots()
-    return server, traffic.get(*nodes.popitem())
+    def start_once(self) -> float:
+        """Returns all CPU time of the process, until it has answered and has a snapshot."""
+        with self.server.ensemble:
+            self.server.start(KEEPING_LOGS)
+            self.server.wait_for_snapshot()
+            seconds = bulk.cpu_seconds(self.server.member.process.pid)
+
+            client = self.server.member.client()
+            play([batch(client, [traffic.get(*next(reversed(self.nodes.items())))])])
+            client.close_session()
+            self.server.stop()
+        return seconds
+
+
+def stored_tree(trial: Trial, size: int) -> StoredTree:
+    """Rows share it, so its inputs depend on no row."""
+
+    def make() -> StoredTree:
+        build, nodes = trial.build, Inputs(f"{trial.build.bench.options.seed} stored {size}").tree("", size)
+        server = Stored(build.bench, build.name, build.folder / f"stored-{size}")
+        with server.ensemble:
+            server.start(KEEPING_LOGS)
+            build.bench.note_version(server.ensemble)
+            client = server.member.client(limit=LONGEST_REPLY_SECONDS)
+            play(interleave([client], [[traffic.create(path, value) for path, value in nodes.items()]], depth=500))
+            client.close_session()
+            server.stop()
+        server.forget_snapshots()
+        return StoredTree(server, nodes)
+
+    return trial.build.once(("stored", size), make)
+
+
+def stored_with_snapshot(trial: Trial, size: int | None = None) -> StoredTree:
+    stored = stored_tree(trial, size or trial.size)
+    if not stored.server.snapshots():
+        stored.start_once()
+    return stored
 
 
 def starts(trial: Trial, from_log: bool) -> Samples:
-    """All CPU time of the process, until it has answered and has a snapshot."""
-    server, read_last = trial.build.once(("start", trial.size), functools.partial(stored_tree, trial))
-    trial.callback(server.ensemble.kill)
-    while True:
+    stored = stored_tree(trial, trial.size) if from_log else stored_with_snapshot(trial)
+
+    def start() -> Sample:
         if from_log:
-            server.forget_snapshots()
-        is_wanted_start = from_log or bool(server.snapshots())
+            stored.server.forget_snapshots()
+        return sample(stored.start_once(), trial.size)
 
-        server.start()
-        server.wait_for_snapshot()
-        seconds = bulk.cpu_seconds(server.member.process.pid)
-
-        client = server.member.client()
-        play([batch(client, [read_last])])
-        client.close_session()
-        server.stop()
-
-        if is_wanted_start:
-            yield sample(seconds, trial.size)
-            # Each start of Java takes seconds, and differs little from the last.
-            if trial.build.is_apache:
-                return
+    return while_cheap(start)

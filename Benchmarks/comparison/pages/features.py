@@ -17,8 +17,8 @@ INTRODUCTION = f"""\
 # The cost of each feature
 
 CPU time in µs for each unit, at the small size and at ten times that. [The method](README.md#features) explains the
-rows. A row's goals are at most {rows.MAXIMUM_SHARE_OF_APACHE} of Apache's time, and a growth of at most \
-{rows.MAXIMUM_GROWTH}. The verdict names those missed."""
+rows. The goals are at most {rows.MAXIMUM_SHARE_OF_APACHE} of Apache's time, a growth of {rows.MAXIMUM_GROWTH}, and \
+{rows.MAXIMUM_ROUND_TRIPS} round trips. The verdict names those missed."""
 
 
 def write(folder: str, document: Document) -> pathlib.Path:
@@ -55,6 +55,7 @@ def summary(document: Document) -> str:
 def cells(document: Document, row: Row) -> dict[str, str]:
     """Growth, ratio and verdict are those of the first server."""
     own = figures(document, row.name, document["servers"][0])
+    trips = [round_trips(document, row, server) for server in document["servers"]]
     return {
         "row": row.name,
         "size": f"{row.size:,} {row.counted}",
@@ -62,13 +63,20 @@ def cells(document: Document, row: Row) -> dict[str, str]:
         **{name(server): times(document, row, server) for server in document["servers"]},
         "growth": shown(ratios(own[1:], own[:1])),
         "× Apache": shown(ratios(own, figures(document, row.name, document["apache"]))),
+        "round trips": "/".join(map(significant, trips)) if any(trips) else MISSING,
         "verdict": verdict(document, row),
     }
 
 
 def figures(document: Document, row: str, server: str | None, key: str = "cpu_us_per_op") -> Figures:
     """One for each size; None where it failed or was not measured."""
-    return [median(servers.get(server), key) for servers in document["results"][row].values()]
+    by_size = [servers.get(server, []) for servers in document["results"][row].values()]
+    return [median([each for each in samples if each.get(key) or "failed" in each], key) for samples in by_size]
+
+
+def round_trips(document: Document, row: Row, server: str) -> float | None:
+    """They are counted at one of the sizes."""
+    return next(filter(None, figures(document, row.name, server, "round_trips")), None)
 
 
 def ratios(values: Figures, others: Figures) -> Figures:
@@ -81,17 +89,20 @@ def shown(values: Figures) -> str:
     return "→".join(texts) if any(values) else MISSING
 
 
-def times(document: Document, row: Row, server: str) -> str:
+def has_failed(document: Document, row: Row, server: str) -> bool:
     sizes = document["results"][row.name].values()
-    has_failed = any("failed" in sample for servers in sizes for sample in servers.get(server, ()))
-    return "**failed**" if has_failed else shown(figures(document, row.name, server))
+    return any("failed" in sample for servers in sizes for sample in servers.get(server, ()))
+
+
+def times(document: Document, row: Row, server: str) -> str:
+    return "**failed**" if has_failed(document, row, server) else shown(figures(document, row.name, server))
 
 
 def verdict(document: Document, row: Row) -> str:
     """A goal that could not be checked does not count as met."""
     first = document["servers"][0]
     own = figures(document, row.name, first)
-    if None in own:
+    if has_failed(document, row, first):
         return "**failed**"
 
     goals = {"growth": (ratios(own[1:], own[:1]), rows.MAXIMUM_GROWTH)}
@@ -100,6 +111,8 @@ def verdict(document: Document, row: Row) -> str:
     if row.baseline:
         with_open_acl = figures(document, row.baseline, first)
         goals[f"twice-{row.baseline}"] = ratios(own, with_open_acl), rows.MAXIMUM_TIMES_BASELINE
+    if trips := round_trips(document, row, first):
+        goals["round-trips"] = [trips], rows.MAXIMUM_ROUND_TRIPS
 
     if missed := [goal for goal, (values, limit) in goals.items() if any(value and value > limit for value in values)]:
         return f"**{', '.join(missed)}**"
