@@ -226,7 +226,7 @@ let package = Package(
             dependencies: ["AviaryClient", "AviaryConfiguration", "AviaryLoad", arguments],
             swiftSettings: strict + unoptimized + testable),
         .target(
-            name: "AviaryShell", dependencies: ["AviaryCommandLine", signals],
+            name: "AviaryShell", dependencies: ["AviaryBulkTools", signals],
             swiftSettings: strict + unoptimized + testable
         ),
         .target(

@@ -19,7 +19,7 @@ GROUPS = {
         crash_reports backup_service doctor doctor_healthy emergencies first_commands jobs shell_values config_commands
         keeper_move locks migrate operations previews process recovery_tools restore server_program shell shell_editor
         all_clear startup_check tools top transfer tree preloads address_passwords undo member_states
-        isolation_tools missing_data tenant_commands""",
+        isolation_tools missing_data subtree_commands tenant_commands""",
     "console": "console console_* http_limits monitoring prometheus",
     "chart": "chart container kubernetes kubernetes_*",
     "examples": "example_libraries example_systems examples fault_matrix midonet midonet_* opennetvm_frames",

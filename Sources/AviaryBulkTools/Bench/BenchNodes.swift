@@ -17,8 +17,6 @@ struct BenchNodes: Sendable {
         let count = Atomic<Int>(0)
     }
 
-    /// The number of requests in flight while nodes are created and deleted.
-    private static let depth = 500
     private static let requestTimeout = Duration.seconds(30)
 
     /// Creates the root, under an unused name.
@@ -49,10 +47,9 @@ struct BenchNodes: Sendable {
 
     func prepare(_ zk: ZooKeeper) async throws(ClientError) {
         guard prepared.first != root else { return }
-        for start in stride(from: 0, to: prepared.count, by: Self.depth) {
-            let end = min(start + Self.depth, prepared.count)
-            begun.count.store(end, ordering: .relaxed)
-            try await ask(zk, prepared[start..<end]) { .create($0, data) }
+        try await ask(zk, prepared) { path in
+            begun.count.add(1, ordering: .relaxed)
+            return .create(path, data)
         }
     }
 
@@ -69,25 +66,17 @@ struct BenchNodes: Sendable {
         try await ask(zk, paths, ignoring: .noNode) { .delete($0) }
     }
 
-    /// Sends one request for each path, pipelined in batches.
+    /// Sends one request for each path.
     private func ask<Reply: Sendable>(
         _ zk: ZooKeeper, _ paths: some RandomAccessCollection<Path>,
         ignoring: ZooKeeperError? = nil,
         _ request: (Path) -> Request<Reply>
     ) async throws(ClientError) {
-        var rest = paths[...]
-        while !rest.isEmpty {
-            let pending = rest.prefix(Self.depth).map {
-                zk.submit(request($0), timeout: Self.requestTimeout)
-            }
-            rest = rest.dropFirst(Self.depth)
-            for one in pending {
-                do throws(ClientError) {
-                    _ = try await one.value
-                } catch {
-                    if ignoring == nil || error.refusal != ignoring { throw error }
-                }
-            }
-        }
+        try await zk.forEach(
+            paths, timeout: Self.requestTimeout, request: { request($0) },
+            receive: { _, outcome throws(ClientError) in
+                guard case .failure(let error) = outcome else { return }
+                if ignoring == nil || error.refusal != ignoring { throw error }
+            })
     }
 }

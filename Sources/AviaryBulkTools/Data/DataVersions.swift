@@ -1,5 +1,4 @@
 import AviaryClient
-import AviaryCommandLine
 import AviaryText
 import AviaryWire
 
@@ -31,12 +30,12 @@ struct DataVersions: Sendable {
             .sorted { $0.1 < $1.1 }
         let limit = try await Self.largestAccepted(
             of: nodes.map(\.1).filter { $0 <= Self.maximumRequestBytes }, zk)
-        var mayWrite: [[ACL]: Bool] = [:]
+        let samples = Dictionary(nodes.map { ($0.0.acl, $0.0.path) }) { first, _ in first }
+        let writable = try await dryRun.writable(among: samples.values.sorted(), zk)
+        let mayWrite = samples.mapValues { writable.contains($0) }
+
         var (steps, bytes) = (0, 0)
         for (node, requestBytes) in nodes {
-            if mayWrite[node.acl] == nil {
-                mayWrite[node.acl] = try await dryRun.maySetData(ofCreated: node.path, zk)
-            }
             let (version, extraBytes) = (node.stat.version, Self.stepBytes(for: node))
             let obstacle: String? =
                 if !(0...Self.maximumVersion).contains(version) || requestBytes > limit {
@@ -68,14 +67,9 @@ struct DataVersions: Sendable {
         }
     }
 
-    /// The multi that creates a node at its version; nil if a plain create does.
-    func creation(of node: SubtreeRestore.Node) -> Multi? {
-        guard raised.contains(node.path) else { return nil }
-        var multi = Multi()
-        multi.create(node.path, node.attributes)
-        for _ in 1..<node.stat.version { multi.setData(node.path, nil) }
-        multi.setData(node.path, node.data)
-        return multi
+    /// The version that a node is created with.
+    func version(of node: SubtreeRestore.Node) -> Int32 {
+        node.stat.version != 0 && raised.contains(node.path) ? node.stat.version : 0
     }
 
     /// Each setData has a header, two lengths and a version besides its path.

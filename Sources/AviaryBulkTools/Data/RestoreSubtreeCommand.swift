@@ -98,16 +98,22 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
                 ? "; run the command again as the superuser, with --client-dir or --auth, or --sasl-user"
                 : ""
             throw ToolExit.unusable("\(refusal.problem); nothing was restored\(advice)")
-        } catch let error as ClientError
-            where [.noAuth, .sessionClosedRequireAuth].contains(error.refusal)
-            || error.code == .authenticationFailed
-        {
-            throw ToolExit.unusable(
-                "\(error); run the command again as the superuser, with --client-dir or --auth, or --sasl-user"
-            )
+        } catch let failure as SubtreeWriter.Failure {
+            throw ToolExit.unusable("\(Self.withAdvice(failure.cause)); \(failure.progress)")
+        } catch let error as ClientError {
+            throw ToolExit.unusable(Self.withAdvice(error))
         } catch {
             throw ToolExit.unusable("\(error)")
         }
+    }
+
+    private static func withAdvice(_ error: ClientError) -> String {
+        let needsLogin =
+            [.noAuth, .sessionClosedRequireAuth].contains(error.refusal)
+            || error.code == .authenticationFailed
+        guard needsLogin else { return error.message }
+        return
+            "\(error); run the command again as the superuser, with --client-dir or --auth, or --sasl-user"
     }
 
     private func load() throws(StorageError) -> TreeSnapshot {

@@ -54,10 +54,6 @@ struct SubtreeRestore: Sendable {
         }
     }
 
-    /// The number of requests in flight. Even with 1 MB nodes, this many fit into the client's
-    /// queue.
-    private static let window = 16
-
     let zxid: Zxid
     private let subtree: Subtree
     private let overwrites: Bool
@@ -99,37 +95,76 @@ struct SubtreeRestore: Sendable {
         -> [Change]
     {
         try await zk.submit(.sync()).value
-        var changes: [Change] = []
-        for batch in Self.batches(nodes) {
-            let reads = batch.map {
-                ($0, zk.submit(.getData($0.path)), zk.submit(.getACL($0.path)))
-            }
-            for (node, data, acl) in reads {
-                do throws(ClientError) {
-                    let (live, acl) = (try await data.value, try await acl.value.acl)
-                    let hasSameData = live.data == node.data ?? []
-                    let isSame = hasSameData && Set(acl) == Set(node.acl)
-                    let isAncestor = !node.path.isWithin(subtree.newPath)
-                    if isSame || isAncestor && !comparesAncestors { continue }
-                    // Never overwrite an ephemeral node, because it belongs to a running client.
-                    let isEphemeral =
-                        NodeOwner(rawValue: live.stat.ephemeralOwner).session(extendedTypes: true)
-                        != nil
-                    let action: Action =
-                        overwrites && !isEphemeral && !isAncestor ? .overwrite : .keep
-                    let looksInherited =
-                        hasSameData && node.acl == ACL.openToAll && live.stat.aversion == 0
-                    changes.append(
-                        Change(
-                            node: node, action: action, live: live.stat, liveACL: acl,
-                            looksInherited: looksInherited))
-                } catch {
-                    guard error.refusal == .noNode else { throw error }
-                    changes.append(Change(node: node, action: .create, live: nil))
+
+        // The ACLs come first, with the lengths that the window needs for the data. Below a missing node there is nothing to read.
+        var acls = [Result<NodeACL, ClientError>?](repeating: nil, count: nodes.count)
+        var missing: Path?
+        try await zk.forEach(
+            nodes.indices,
+            request: { index -> Request<NodeACL>? in
+                if let missing, nodes[index].path.isWithin(missing) { return nil }
+                return .getACL(nodes[index].path)
+            },
+            receive: { index, outcome throws(ClientError) in
+                guard case .failure(let error) = outcome, error.refusal != .noAuth else {
+                    acls[index] = outcome
+                    return
                 }
+                guard error.refusal == .noNode else { throw error }
+                if let missing, nodes[index].path.isWithin(missing) { return }
+                missing = nodes[index].path
+            })
+
+        var changes: [Change] = []
+        var next = 0
+        func addMissing(before end: Int) {
+            for node in nodes[next..<end] {
+                changes.append(Change(node: node, action: .create, live: nil))
             }
+            next = end + 1
         }
+        try await zk.forEach(
+            nodes.indices,
+            byteCount: { index in
+                guard case .success(let node) = acls[index] else { return 0 }
+                return Int(node.stat.dataLength)
+            }, request: { acls[$0] == nil ? nil : Request.getData(nodes[$0].path) },
+            receive: { index, outcome throws(ClientError) in
+                if case .failure(let error) = outcome, error.refusal == .noNode { return }
+                let live = try outcome.get()
+                guard let acl = try acls[index]?.get() else { return }
+
+                addMissing(before: index)
+                let isAncestor = !nodes[index].path.isWithin(subtree.newPath)
+                if isAncestor && !comparesAncestors { return }
+                if let change = change(
+                    to: nodes[index], from: live, acl, mayOverwrite: overwrites && !isAncestor)
+                {
+                    changes.append(change)
+                }
+            })
+        addMissing(before: nodes.count)
         return changes
+    }
+
+    /// Nil if the live node is the same.
+    private func change(to node: Node, from live: NodeData, _ acl: NodeACL, mayOverwrite: Bool)
+        -> Change?
+    {
+        let hasSameData = live.data == node.data ?? []
+        if hasSameData, acl.acl == node.acl || Set(acl.acl) == Set(node.acl) { return nil }
+
+        // Never overwrite an ephemeral node, because it belongs to a running client.
+        let isEphemeral =
+            NodeOwner(rawValue: live.stat.ephemeralOwner).session(extendedTypes: true) != nil
+
+        // Each version must be that of what was compared.
+        var stat = live.stat
+        stat.aversion = acl.stat.aversion
+        return Change(
+            node: node, action: mayOverwrite && !isEphemeral ? .overwrite : .keep, live: stat,
+            liveACL: acl.acl,
+            looksInherited: hasSameData && node.acl == ACL.openToAll && stat.aversion == 0)
     }
 
     /// Plans how to advance the live sequence counters that will still be lower than the backup's
@@ -168,28 +203,20 @@ struct SubtreeRestore: Sendable {
         _ changes: [Change], _ versions: DataVersions, _ counters: ChildCounters.Plan?,
         _ zk: ZooKeeper
     ) async throws {
-        for batch in Self.batches(changes) {
-            var creations: [Pending<CreatedNode>] = []
-            var updates: [Pending<Stat>] = []
-            var multis: [Pending<MultiResults>] = []
-            for change in batch where change.action != .keep {
-                let node = change.node
-                guard let live = change.live else {
-                    if let multi = versions.creation(of: node) {
-                        multis.append(zk.submit(.multi(multi)))
-                    } else {
-                        creations.append(
-                            zk.submit(node.attributes.creation(of: node.path, node.data)))
-                    }
-                    continue
-                }
-                updates.append(zk.submit(.setData(node.path, node.data, version: live.version)))
-                updates.append(zk.submit(.setACL(node.path, node.acl, version: live.aversion)))
-            }
-            for creation in creations { _ = try await creation.value }
-            for multi in multis { _ = try await multi.value }
-            for update in updates { _ = try await update.value }
+        let writes = changes.lazy.filter { $0.action != .keep }.map { change in
+            let node = change.node
+            let kind: SubtreeWriter.Write.Kind =
+                change.live == nil
+                ? .create(node.attributes, version: versions.version(of: node))
+                : .overwrite(
+                    acl: node.acl == change.liveACL ? nil : node.acl, expected: change.live)
+            return SubtreeWriter.Write(path: node.path, data: node.data, kind: kind)
         }
+        let byteCount = writes.reduce(0) { $0 + $1.byteCount(dataBytes: $1.data?.count ?? 0, zk) }
+        var writer = try await SubtreeWriter(zk, byteCount: byteCount)
+        for write in writes { try await writer.add(write) }
+        try await writer.finish()
+
         do throws(ChildCounters.Failure) {
             try await counters?.apply(zk)
         } catch {
@@ -197,9 +224,5 @@ struct SubtreeRestore: Sendable {
                 "the nodes were restored, but new sequential nodes below \(error.parent.shown) may "
                     + "collide with them: \(error.cause)")
         }
-    }
-
-    private static func batches<Item>(_ items: [Item]) -> [ArraySlice<Item>] {
-        stride(from: 0, to: items.count, by: window).map { items[$0...].prefix(window) }
     }
 }

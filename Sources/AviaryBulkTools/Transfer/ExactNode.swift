@@ -29,9 +29,20 @@ struct ExactNode {
         let path: String
         let data: String?
         let base64: String?
-        let acl: [[String]]
+        let acl: ExportedACL
         let stat: Stat
         let nodes: Int?
+    }
+
+    /// A hash of everything that a tree stores, valid in this process.
+    var fingerprint: Int {
+        var hasher = Hasher()
+        hasher.combine(contentsOf: path.bytes[...])
+        hasher.combine(data == nil)
+        hasher.combine(contentsOf: data?[...] ?? [])
+        hasher.combine(acl.isOpenToAll ? nil : acl)
+        hasher.combine(stat)
+        return hasher.finalize()
     }
 
     var json: [UInt8] {
@@ -58,8 +69,8 @@ struct ExactNode {
 
 extension ExactNode {
     /// Nil unless the line is complete and consistent.
-    init?(json: ArraySlice<UInt8>) {
-        guard let line = try? JSONDecoder().decode(Line.self, from: Data(json)) else { return nil }
+    init?(json: ArraySlice<UInt8>, _ decoder: JSONDecoder) {
+        guard let line = try? decoder.decode(Line.self, from: Data(json)) else { return nil }
         let numbers = [line.stat.czxid, line.stat.mzxid, line.stat.pzxid, line.stat.owner]
             .compactMap {
                 $0.hasPrefix("0x")
@@ -67,7 +78,7 @@ extension ExactNode {
             }
         (path, total) = (Path(line.path), line.nodes)
         data = line.base64.flatMap { Base64.decode($0) }
-        guard let acl = try? ACLText.list(exported: line.acl) else { return nil }
+        guard let acl = try? line.acl.parsed() else { return nil }
         self.acl = acl
         guard numbers.count == 4, path.isValid,
             line.stat.counter >= 0,
@@ -82,5 +93,15 @@ extension ExactNode {
             line.stat.version, line.stat.aversion, line.stat.counter
         )
         self.stat = stat
+    }
+}
+
+extension Hasher {
+    /// Unlike an array's own hash, this takes many bytes at a time.
+    mutating func combine(contentsOf bytes: ArraySlice<UInt8>) {
+        unsafe bytes.withUnsafeBytes { raw in
+            combine(raw.count)
+            unsafe combine(bytes: raw)
+        }
     }
 }

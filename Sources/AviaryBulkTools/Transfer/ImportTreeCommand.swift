@@ -4,6 +4,7 @@ import AviaryCore
 import AviaryStorage
 import AviaryText
 import AviaryWire
+import FoundationEssentials
 
 struct ImportTreeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -43,11 +44,13 @@ struct ImportTreeCommand: ParsableCommand {
             }
             var tree = DataTree(emptyWithHashSeed: .random(in: 1...UInt64.max), extendedTypes: true)
             var (newest, largest) = (Zxid.zero, 0)
+            var fingerprints: Set<Int> = []
             let count = try forEachNode(
                 in: export, "loaded", else: "is repeated, or comes before its parent"
             ) { node in
                 newest = max(newest, node.stat.czxid, node.stat.mzxid, node.stat.pzxid)
                 largest = max(largest, node.data?.count ?? 0)
+                fingerprints.insert(node.fingerprint)
                 return Self.add(node, to: &tree)
             }
             // It follows from the export alone, so that all members get the same history.
@@ -59,9 +62,7 @@ struct ImportTreeCommand: ParsableCommand {
                 files throws(StorageError) in
                 try Restoration.write(snapshot, starting: epoch, to: &files)
             } accept: { written throws(StorageError) in
-                _ = try forEachNode(in: export, "verified", else: "differs in the new files") {
-                    Self.has($0, in: written)
-                }
+                try verify(written.snapshot, has: fingerprints, of: export)
             }
             report(count, epoch: epoch, digest: snapshot.digest, largest: largest, to: output)
         } catch {
@@ -79,9 +80,10 @@ struct ImportTreeCommand: ParsableCommand {
         let progress = Progress()
         defer { progress.finish() }
         var (count, total) = (0, 1)
+        let decoder = JSONDecoder()
         try export.rewind()
         while let line = try export.next() {
-            guard let node = ExactNode(json: line.bytes),
+            guard let node = ExactNode(json: line.bytes, decoder),
                 count > 0 || node.path == .root && node.total != nil
             else {
                 throw StorageError(
@@ -113,10 +115,30 @@ struct ImportTreeCommand: ParsableCommand {
         return true
     }
 
-    private static func has(_ node: ExactNode, in tree: borrowing DataTree) -> Bool {
-        guard let id = tree.find(node.path) else { return false }
-        let (stat, data, acl) = (tree.persistedStat(of: id), tree.data(of: id), tree.acl(of: id))
-        return stat == node.stat && data == node.data && acl == node.acl
+    /// Compares each node with the export, which is decoded again only to name one that differs.
+    private func verify(
+        _ tree: TreeSnapshot, has fingerprints: Set<Int>, of export: ExportFile<StorageError>
+    ) throws(StorageError) {
+        let progress = Progress()
+        var missing = fingerprints
+        var walk = tree.sorted
+        while let node = walk.next() {
+            let written = ExactNode(
+                path: walk.path.isEmpty ? .root : Path(walk.path), data: node.data,
+                acl: tree.acls[node.acl],
+                stat: node.stat, total: nil)
+            missing.remove(written.fingerprint)
+            progress.show(
+                "\(fingerprints.count - missing.count) of \(fingerprints.count) nodes verified")
+        }
+        progress.finish()
+        if missing.isEmpty { return }
+
+        _ = try forEachNode(in: export, "searched", else: "differs in the new files") {
+            !missing.contains($0.fingerprint)
+        }
+        throw StorageError(
+            .corrupt, "the new files differ from \(file), which has changed meanwhile")
     }
 
     private func report(_ count: Int, epoch: Int64, digest: UInt64, largest: Int, to output: Output)

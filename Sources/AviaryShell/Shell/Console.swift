@@ -6,7 +6,7 @@ import AviaryText
 /// being edited.
 @ShellActor
 final class Console {
-    private let output = Output()
+    let output = Output()
     /// Hides and redraws the line being edited.
     var editor: (any ScreenLine)?
 

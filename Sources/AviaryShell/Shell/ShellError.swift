@@ -2,7 +2,7 @@ import AviaryClient
 
 /// A failed shell command: the message for standard error, and the exit code.
 struct ShellError: Error {
-    let message: String
+    private(set) var message: String
     let exitCode: Int32
     /// ZooKeeper's code for the failure, and its node, if a request failed.
     private(set) var code: ZooKeeperError?
@@ -38,6 +38,12 @@ struct ShellError: Error {
             case .authenticationFailed: .authFailed
             default: error.refusal
             }
+    }
+
+    func adding(_ clause: String) -> ShellError {
+        var error = self
+        error.message += "; \(clause)"
+        return error
     }
 
     /// Source: org.apache.zookeeper.cli.CliWrapperException.getMessage, 3.9.5.

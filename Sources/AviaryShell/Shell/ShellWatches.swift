@@ -12,10 +12,13 @@ final class ShellWatches {
         var isOneShot: Bool { self == .data || self == .children }
     }
 
-    private struct Entry {
-        let number: Int
+    private struct Key: Hashable {
         let kind: Kind
         let path: Path
+    }
+
+    private struct Entry {
+        let number: Int
         let watch: Watch
     }
 
@@ -38,7 +41,7 @@ final class ShellWatches {
 
     private let jobs: BackgroundJobs
     private let notify: (News) -> Void
-    private var entries: [Entry] = []
+    private var entries: [Key: Entry] = [:]
     private var nextNumber = 0
     /// The last printed event for each path and event type.
     private var printed: [WatchEvent: Printed] = [:]
@@ -49,7 +52,7 @@ final class ShellWatches {
     }
 
     func has(_ kind: Kind, _ path: Path) -> Bool {
-        entries.contains { $0.kind == kind && $0.path == path }
+        entries[Key(kind: kind, path: path)] != nil
     }
 
     func add(_ kind: Kind, _ watch: Watch) {
@@ -57,19 +60,20 @@ final class ShellWatches {
         if has(kind, watch.path) { return }
         let number = nextNumber
         nextNumber += 1
-        entries.append(Entry(number: number, kind: kind, path: watch.path, watch: watch))
+        let key = Key(kind: kind, path: watch.path)
+        entries[key] = Entry(number: number, watch: watch)
         jobs.start { [self] in
             do throws(ClientError) {
-                for try await event in watch { took(event, number) }
+                for try await event in watch { took(event, key, number) }
             } catch {
                 // Ignored, because the session's state change reports the error.
             }
         }
     }
 
-    private func took(_ event: WatchEvent, _ number: Int) {
-        guard let index = entries.firstIndex(where: { $0.number == number }) else { return }
-        if entries[index].kind.isOneShot { entries.remove(at: index) }
+    private func took(_ event: WatchEvent, _ key: Key, _ number: Int) {
+        guard entries[key]?.number == number else { return }
+        if key.kind.isOneShot { entries[key] = nil }
         // ZooKeeper's shells re-register watches silently after a reconnect.
         if event.kind == .resync || !isNew(event, from: number) { return }
         notify(News(type: event.kind, removed: nil, path: event.path, zxid: event.zxid))
@@ -92,10 +96,10 @@ final class ShellWatches {
 
     /// Removes watches, and reports the removal as ZooKeeper's client does.
     func remove(_ kinds: [Kind], _ path: Path) {
-        let gone = entries.filter { $0.path == path && kinds.contains($0.kind) }
-        entries.removeAll { entry in gone.contains { $0.number == entry.number } }
-        for entry in gone { entry.watch.cancel() }
-        var removedKinds = Kind.allCases.filter { kind in gone.contains { $0.kind == kind } }
+        var removedKinds = Kind.allCases.filter { kinds.contains($0) && has($0, path) }
+        for kind in removedKinds {
+            entries.removeValue(forKey: Key(kind: kind, path: path))?.watch.cancel()
+        }
         // Both kinds have the same event name, so report only one.
         if removedKinds.suffix(2) == [.persistent, .recursive] { removedKinds.removeLast() }
         for kind in removedKinds { notify(News(type: nil, removed: kind, path: path, zxid: nil)) }

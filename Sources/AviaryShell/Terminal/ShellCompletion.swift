@@ -1,3 +1,4 @@
+import AviaryBulkTools
 import AviaryClient
 
 /// Tab completion of command names, options and existing paths.
@@ -65,7 +66,7 @@ final class ShellCompletion {
                 .getChildren(path), timeout: Self.timeLimit
             ).value
         else { return }
-        let matching = names.filter { $0.hasPrefix(begun) }.sorted(by: Shell.isOrdered)
+        let matching = names.filter { $0.hasPrefix(begun) }.sorted(by: TreeWalk.isOrdered)
         guard let common = Self.commonPrefix(matching) else { return }
         found.choices = matching
         var insertion = String(prefix[...slash]) + common

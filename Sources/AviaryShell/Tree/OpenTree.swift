@@ -1,3 +1,4 @@
+import AviaryBulkTools
 import AviaryClient
 import AviaryText
 
@@ -93,7 +94,7 @@ struct OpenTree {
         if isOpen(path) {
             // Also show open children that are beyond the limit.
             let open = limits.keys.filter { $0 != .root && $0.parent == path }.map(\.lastComponent)
-            shown += Set(open).subtracting(shown).intersection(names).sorted(by: Shell.isOrdered)
+            shown += Set(open).subtracting(shown).intersection(names).sorted(by: TreeWalk.isOrdered)
         }
         nodes[path]?.children = shown
         nodes[path]?.hiddenCount = names.count - shown.count
@@ -105,7 +106,7 @@ struct OpenTree {
         guard path != top, let parent = path.parent else { return path == top }
         let name = path.lastComponent
         let siblings = nodes[parent]?.children ?? []
-        let index = siblings.partitioningIndex { !Shell.isOrdered($0, name) }
+        let index = siblings.partitioningIndex { !TreeWalk.isOrdered($0, name) }
         return index < siblings.count && siblings[index] == name
     }
 
@@ -114,10 +115,10 @@ struct OpenTree {
         var first: [String] = []
         for name in names {
             if first.count == count {
-                guard let last = first.last, Shell.isOrdered(name, last) else { continue }
+                guard let last = first.last, TreeWalk.isOrdered(name, last) else { continue }
                 first.removeLast()
             }
-            let index = first.partitioningIndex { Shell.isOrdered(name, $0) }
+            let index = first.partitioningIndex { TreeWalk.isOrdered(name, $0) }
             first.insert(name, at: index)
         }
         return first

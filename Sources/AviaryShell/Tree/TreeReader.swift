@@ -1,11 +1,9 @@
+import AviaryBulkTools
 import AviaryClient
 
 /// Reads only the open part of a tree.
 @ShellActor
 final class TreeReader {
-    /// The maximum number of pipelined requests.
-    private static let window = 256
-
     private enum Answer<Reply> {
         case reply(Reply)
         case gone
@@ -77,21 +75,13 @@ final class TreeReader {
     private static func ask<Reply>(
         _ paths: [Path], _ zk: ZooKeeper, _ request: (Path) -> Request<Reply>
     ) async throws(ClientError) -> [Answer<Reply>] {
-        var answers: [Answer<Reply>] = []
-        while answers.count < paths.count {
-            let pending = paths[answers.count...].prefix(window).map { zk.submit(request($0)) }
-            for reply in pending {
-                do throws(ClientError) {
-                    answers.append(.reply(try await reply.value))
-                } catch {
-                    switch error.refusal {
-                    case .noNode: answers.append(.gone)
-                    case .noAuth: answers.append(.forbidden)
-                    default: throw error
-                    }
-                }
+        try await zk.outcomes(for: paths, request: request).map { outcome throws(ClientError) in
+            switch outcome {
+            case .success(let reply): .reply(reply)
+            case .failure(let error) where error.refusal == .noNode: .gone
+            case .failure(let error) where error.refusal == .noAuth: .forbidden
+            case .failure(let error): throw error
             }
         }
-        return answers
     }
 }

@@ -1,3 +1,4 @@
+import AviaryBulkTools
 import AviaryClient
 import AviaryCommandLine
 import AviarySystem

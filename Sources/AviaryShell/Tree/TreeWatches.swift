@@ -1,3 +1,4 @@
+import AviaryBulkTools
 import AviaryClient
 
 /// Watches each visible node, and tracks which nodes must be read again.
@@ -26,9 +27,11 @@ final class TreeWatches {
     }
 
     func add(_ paths: [Path], _ zk: ZooKeeper) async throws(ClientError) {
-        let new = paths.filter { watches[$0] == nil }.map { ($0, zk.submit(.addWatch($0))) }
-        for (path, answer) in new {
-            let watch = try await answer.value
+        let new = paths.filter { watches[$0] == nil }
+        for (path, outcome) in zip(
+            new, await zk.outcomes(for: new, request: { Request.addWatch($0) }))
+        {
+            let watch = try outcome.get()
             watches[path] = watch
             jobs.start { [weak self] in
                 do throws(ClientError) {

@@ -1,3 +1,4 @@
+import AviaryBulkTools
 import AviaryClient
 import AviaryRecipes
 
@@ -60,14 +61,16 @@ struct MemberListing {
         -> [Member]
     {
         var members: [Member] = []
-        for path in paths {
-            guard let node = try await ifExists(.getData(path)), node.stat.ephemeralOwner != 0
-            else { continue }
-            members.append(
-                Member(
-                    node: path, state: state, text: node.text,
-                    session: SessionID(node.stat.ephemeralOwner), token: node.stat.czxid.rawValue))
-        }
+        try await zk.forEachExisting(
+            paths, request: { Request.getData($0) },
+            receive: { path, node in
+                guard node.stat.ephemeralOwner != 0 else { return }
+                members.append(
+                    Member(
+                        node: path, state: state, text: node.text,
+                        session: SessionID(node.stat.ephemeralOwner),
+                        token: node.stat.czxid.rawValue))
+            })
         return members
     }
 

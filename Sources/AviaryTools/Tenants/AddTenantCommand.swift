@@ -1,4 +1,5 @@
 import ArgumentParser
+import AviaryBulkTools
 import AviaryCommandLine
 import AviaryConfiguration
 import AviaryCore

@@ -1,3 +1,4 @@
+import AviaryBulkTools
 import AviaryClient
 import AviaryCore
 
@@ -60,18 +61,16 @@ struct SubtreeQuota: Sendable {
 
     /// A server checks only the innermost quota of a node, so an outer one would not hold.
     private func refuseNesting(_ zk: ZooKeeper) async throws {
-        var unvisited = [folder]
-        while let parent = unvisited.popLast() {
-            let names = try await children(of: parent, zk) ?? []
-            unvisited += names.map { parent / $0 }
-            guard names.contains(Self.limitsName) else { continue }
+        guard try await children(of: folder, zk) != nil else { return }
+        let paths = try await TreeWalk.paths(zk, folder).dropFirst()
+        guard let parent = paths.first(where: { $0.lastComponent == Self.limitsName })?.parent
+        else { return }
 
-            let inner = parent.description.dropFirst(ReservedPath.quota.bytes.count)
-            throw EnsembleSettingsEditor.Refusal(
-                description:
-                    "\(inner) has a quota, and quotas cannot be nested; remove it with the "
-                    + "shell's delquota, or leave out --nodes and --bytes. Nothing was changed")
-        }
+        let inner = parent.description.dropFirst(ReservedPath.quota.bytes.count)
+        throw EnsembleSettingsEditor.Refusal(
+            description:
+                "\(inner) has a quota, and quotas cannot be nested; remove it with the "
+                + "shell's delquota, or leave out --nodes and --bytes. Nothing was changed")
     }
 
     private func children(of path: Path, _ zk: ZooKeeper) async throws -> [String]? {

@@ -1,3 +1,4 @@
+import AviaryBulkTools
 import AviaryClient
 import AviaryText
 
@@ -56,14 +57,13 @@ extension Shell {
     fileprivate func setAll(
         _ top: Path, _ acl: [ACL], _ version: Int32?
     ) async throws(ShellError) {
-        let paths = try await TreeWalk.paths(self, top)
-        for path in paths {
-            do throws(ClientError) {
-                _ = try await client.submit(.setACL(path, acl, version: version)).value
-            } catch {
-                guard let refusal = error.refusal else { throw ShellError(error) }
+        let paths = try await paths(from: top)
+        do throws(ClientError) {
+            try await client.setACL(of: paths, to: acl, version: version) { path, refusal in
                 console.line(ShellError.text(of: refusal, path))
             }
+        } catch {
+            throw ShellError(error)
         }
         if form != .plain { answer(.done) }
     }

@@ -160,7 +160,7 @@ private struct QuotaNodes {
     private func refuseNesting() async throws(ShellError) {
         let quotaPath = Path(Self.top + path)
         if try await shell.ask(.exists(quotaPath)) != nil {
-            for node in try await TreeWalk.paths(shell, quotaPath)
+            for node in try await shell.paths(from: quotaPath)
             where node.lastComponent == "zookeeper_limits" {
                 let owner = (node.parent ?? .root).description.dropFirst(Self.top.count)
                 throw ShellError("\(path) has a child \(owner) which has a quota")

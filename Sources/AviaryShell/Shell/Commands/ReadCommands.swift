@@ -1,4 +1,6 @@
+import AviaryBulkTools
 import AviaryClient
+import AviaryCommandLine
 import AviaryText
 
 extension Command {
@@ -134,9 +136,14 @@ extension Shell {
         _ names: [String], below path: Path
     ) async throws(ShellError) -> [(name: String, stat: Stat)] {
         var found: [(name: String, stat: Stat)] = []
-        var walk = Pipelined(names) { [client] in client.submit(.exists(path / $0)) }
-        while let (name, stat) = try await walk.next() {
-            if let stat { found.append((name, stat)) }
+        do throws(ClientError) {
+            try await client.forEachExisting(
+                names, request: { Request.exists(path / $0) },
+                receive: { name, stat in
+                    if let stat { found.append((name, stat)) }
+                })
+        } catch {
+            throw ShellError(error)
         }
         return found
     }
@@ -145,38 +152,26 @@ extension Shell {
     fileprivate func listAll(_ top: Path, watched: Bool) async throws(ShellError) {
         _ = try await data(top, watched: watched)
         printPath(top)
-        try await listBelow(top, watched: watched)
+        do throws(ClientError) {
+            var list: (([Path]) async -> [RecursiveListing.Names])?
+            if watched { list = { await self.listAndWatch($0) } }
+            try await RecursiveListing.run(below: top, client, list: list) { printPath($0) }
+        } catch {
+            throw ShellError(error)
+        }
     }
 
-    private func listBelow(_ path: Path, watched: Bool) async throws(ShellError) {
-        let names: [String]
-        if watched {
-            names = try await children(path, watched: true).names
-        } else {
-            names = try await ask(.getChildren(path))
-        }
-        let sorted = names.sorted(by: Self.isOrdered)
-        for name in sorted { printPath(path / name) }
-        for name in sorted {
-            do throws(ShellError) {
-                try await listBelow(path / name, watched: watched)
-            } catch {
-                // Ignore a node that was deleted after it was listed.
-                if error.message != "Node does not exist: \(path / name)" { throw error }
+    private func listAndWatch(_ paths: [Path]) async -> [RecursiveListing.Names] {
+        await client.outcomes(for: paths) { Request.getChildrenAndWatch($0) }.map { outcome in
+            outcome.map { watched in
+                watches.add(.children, watched.watch)
+                return watched.value.names
             }
         }
     }
 
     private func printPath(_ path: Path) {
-        switch form {
-        case .plain: console.line(path.description)
-        case .json:
-            console.json { json in
-                json.beginObject()
-                json.add("path", path)
-                json.endObject()
-            }
-        case .table: console.line(path.shown)
-        }
+        form == .table
+            ? console.line(path.shown) : console.output.write(path, isJSON: form == .json)
     }
 }

@@ -1,3 +1,4 @@
+import AviaryBulkTools
 import AviaryClient
 import AviaryCommandLine
 import AviarySystem
@@ -14,21 +15,25 @@ extension Command {
         minimumArguments: 1, usedArguments: 2
     ) { shell, invocation async throws(ShellError) in
         let top = try invocation.path(0)
-        let records = try await ExportedNode.read(shell, top)
-        let maskedCount = records.count { $0.acl.contains(where: \.isMasked) }
-        if maskedCount > 0 {
+        let export: SubtreeExport
+        do throws(ClientError) {
+            export = try await SubtreeExport(
+                of: top, inBase64: invocation.has("base64"), shell.client)
+        } catch {
+            throw ShellError(error)
+        }
+        if export.maskedCount > 0 {
             shell.console.error(
-                "warning: the export lacks the password hashes of \(Words.count(maskedCount, "ACL")), "
+                "warning: the export lacks the password hashes of \(Words.count(export.maskedCount, "ACL")), "
                     + "so 'import' will refuse it; log in as a user with the ADMIN permission")
         }
 
-        let writer = records.flatMap { $0.json(inBase64: invocation.has("base64")) }
         guard let file = invocation.argument(1) else {
-            if !writer.isEmpty { shell.console.line(Array(writer.dropLast())) }
+            shell.console.output.write(export.bytes)
             return
         }
-        try WholeFile.write(writer, to: file)
-        shell.console.error("Exported \(Words.count(records.count, "node")) to \(file)")
+        try WholeFile.write(export.bytes, to: file)
+        shell.console.error("Exported \(Words.count(export.nodeCount, "node")) to \(file)")
     }
 
     private static let importTree = Command(
@@ -43,15 +48,41 @@ extension Command {
         let options = ImportPlan.Options(
             overwrites: invocation.has("overwrite"), skipsCounters: invocation.has("skip-counters"),
             isDryRun: invocation.has("dry-run"))
-        let (created, replaced) = try await ImportPlan.run(
-            file: invocation[1], below: try invocation.path(0), shell.client, options
-        ) { shell.console.error($0) }
+        let (created, replaced) = try await shell.runImport(
+            of: invocation[1], below: try invocation.path(0), options)
         let nodes = Words.count(created, "node")
         let text =
             options.isDryRun
             ? "Would create \(nodes) and replace \(replaced)"
             : "Created \(nodes), replaced \(replaced)"
         shell.answer(.text(text, "message"))
+    }
+}
+
+extension Shell {
+    /// Works off the shell's thread, because that thread must keep sending the pings that keep the session alive.
+    fileprivate func runImport(of file: String, below top: Path, _ options: ImportPlan.Options)
+        async throws(ShellError) -> ImportPlan.Counts
+    {
+        do throws(ImportPlan.Failure) {
+            return try await withTaskExecutorPreference(globalConcurrentExecutor) {
+                [client, console] () async throws(ImportPlan.Failure) -> ImportPlan.Counts in
+                try await ImportPlan.run(file: file, below: top, client, options) {
+                    await console.error($0)
+                }
+            }
+        } catch {
+            switch error {
+            case .message(let text): throw ShellError(text)
+            case .request(let cause): throw ShellError(cause)
+            case .write(let failure): throw ShellError(failure.cause).adding(failure.progress)
+            case .counters(let failure):
+                throw ShellError(
+                    "The nodes were imported, but new sequential ones below \(failure.parent.shown) may "
+                        + "fail: \(failure.steps) nodes have to be created and deleted there first, and "
+                        + "that is refused (\(ShellError(failure.cause).message))")
+            }
+        }
     }
 }
 

@@ -1,3 +1,4 @@
+import AviaryBulkTools
 import AviaryClient
 import AviaryText
 
@@ -28,11 +29,11 @@ extension Shell {
             json.add(stat: data.stat)
         case .children(let path, let children, _):
             json.add("path", path)
-            json.add("children", children.names.sorted(by: isOrdered))
+            json.add("children", children.names.sorted(by: TreeWalk.isOrdered))
             json.add(stat: children.stat)
         case .listing(let path, let children):
             json.add("path", path)
-            json.add("children", children.map(\.name).sorted(by: isOrdered))
+            json.add("children", children.map(\.name).sorted(by: TreeWalk.isOrdered))
         case .stat(let path, let stat):
             json.add("path", path)
             json.add(stat: stat)

@@ -1,3 +1,4 @@
+import AviaryBulkTools
 import AviaryClient
 import AviarySystem
 import AviaryText
@@ -54,10 +55,10 @@ extension Shell {
             console.line(PlainForm.data(data, form))
             if withStat { console.lines(PlainForm.stat(data.stat)) }
         case .children(_, let children, let withStat):
-            console.line(PlainForm.list(children.names.sorted(by: Self.isOrdered)))
+            console.line(PlainForm.list(children.names.sorted(by: TreeWalk.isOrdered)))
             if withStat { console.lines(PlainForm.stat(children.stat)) }
         case .listing(_, let children):
-            console.line(PlainForm.list(children.map(\.name).sorted(by: Self.isOrdered)))
+            console.line(PlainForm.list(children.map(\.name).sorted(by: TreeWalk.isOrdered)))
         case .stat(_, let stat): console.lines(PlainForm.stat(stat))
         case .acl(_, let acl, let withStat):
             console.lines(PlainForm.acl(acl.acl))
@@ -69,11 +70,6 @@ extension Shell {
             console.lines(identities.map { "\($0.scheme): \($0.id)" })
         case .text(let text, _): console.line(text)
         }
-    }
-
-    /// Compares by UTF-16 code units, as Java does.
-    nonisolated static func isOrdered(_ left: String, _ right: String) -> Bool {
-        left.utf16.lexicographicallyPrecedes(right.utf16)
     }
 }
 

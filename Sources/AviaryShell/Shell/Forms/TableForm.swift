@@ -1,3 +1,4 @@
+import AviaryBulkTools
 import AviaryClient
 import AviarySystem
 import AviaryText
@@ -44,7 +45,7 @@ extension Shell {
             ("NAME", .left), ("BYTES", .right), ("CHILDREN", .right), ("VERSION", .right),
             ("CHANGED", .left), ("OWNER", .left),
         ])
-        for (name, stat) in children.sorted(by: { Self.isOrdered($0.name, $1.name) }) {
+        for (name, stat) in children.sorted(by: { TreeWalk.isOrdered($0.name, $1.name) }) {
             table.add([
                 Path.shown(Array(name.utf8)), "\(stat.dataLength)", "\(stat.numChildren)",
                 "\(stat.version)", Timestamp(milliseconds: stat.mtime).text, owner(stat),

@@ -1,4 +1,5 @@
 package import AviaryClient
+import AviaryCommandLine
 import AviaryText
 
 /// Advances the sequence counters of parents after their children have been copied from another
@@ -20,35 +21,35 @@ package struct ChildCounters: Sendable {
     private static let maximumSteps: Int64 = 10_000_000
     /// The size limit of one request, well below the servers' default limit of 1 MB.
     private static let requestByteCount = 64 << 10
-    /// The request size limit when there are few steps, or the server has a very low
-    /// `jute.maxbuffer`.
-    private static let smallRequestByteCount = 1 << 10
-    /// Up to this many steps, larger requests save too little time to justify probing the server's
-    /// request size limit.
-    private static let fewSteps: Int64 = 1000
-    /// The maximum number of requests in flight.
-    private static let window = 16
 
     private var wanted: [Path: Int64] = [:]
     /// The counters that the source has recorded.
     private var recorded: [Path: Int64] = [:]
     /// For the other parents, the counters that their children's names suggest.
     private var guessed: [Path: [Int64]] = [:]
+    /// The parent of the last node, whose entries above are up to date, and whether its counter is recorded.
+    private var lastParent: (path: Path, isRecorded: Bool)?
 
-    package init() {}
+    init() {}
 
     /// Adds a node. Add parents before their children.
     ///
     /// - Parameter createdChildren: the original's count of children ever created; 0 if it is unknown.
-    package mutating func add(_ path: Path, createdChildren: Int64, isContainer: Bool) {
-        if createdChildren > 0 { recorded[path] = createdChildren }
+    mutating func add(_ path: Path, createdChildren: Int64, isContainer: Bool) {
+        if createdChildren > 0 {
+            recorded[path] = createdChildren
+            lastParent = nil
+        }
         // A container's counter is restored only along with a child: advancing it creates a
         // temporary child, and the server deletes an empty container once it has had one.
         if !isContainer { want(createdChildren, below: path) }
         guard let parent = path.parent else { return }
-        let count = recorded[parent]
-        want(count ?? 0, below: parent)
-        if count == nil, let number = path.sequenceNumber {
+        if parent != lastParent?.path {
+            let count = recorded[parent]
+            want(count ?? 0, below: parent)
+            lastParent = (parent, count != nil)
+        }
+        if lastParent?.isRecorded == false, let number = path.sequenceNumber {
             guessed[parent, default: []].append(number + 1)
         }
     }
@@ -58,11 +59,11 @@ package struct ChildCounters: Sendable {
     }
 
     /// The counter advances that still have to be applied.
-    package struct Plan: Sendable {
+    struct Plan: Sendable {
         fileprivate(set) var advances: [(parent: Path, steps: Int)] = []
-        fileprivate var requestByteCount = ChildCounters.smallRequestByteCount
+        fileprivate var requestByteCount = 0
         /// One line for each parent whose counter is advanced.
-        package fileprivate(set) var notes: [String] = []
+        fileprivate(set) var notes: [String] = []
 
         fileprivate private(set) var totalSteps = 0
 
@@ -90,22 +91,62 @@ package struct ChildCounters: Sendable {
         }
 
         /// Advances the counters. Call this once the nodes exist. Shows progress on a terminal.
-        package func apply(_ zk: ZooKeeper) async throws(Failure) {
+        func apply(_ zk: ZooKeeper) async throws(Failure) {
             let progress = Progress()
             defer { progress.finish() }
-            var left = totalSteps
-            for (parent, steps) in advances {
-                do throws(ClientError) {
-                    try await ChildCounters.advance(
-                        parent, by: steps, requestByteCount: requestByteCount, zk
-                    ) { count in
-                        left -= count
-                        progress.show("advancing sequence counters: \(left) steps left")
-                    }
-                } catch {
-                    throw Failure(parent: parent, steps: steps, cause: error)
+
+            let children = try await temporaryChildren(zk)
+            let requests = advances.indices.flatMap { index in
+                let steps = advances[index].steps
+                let perRequest = max(
+                    1, requestByteCount / ChildCounters.stepBytes(children[index], zk))
+                return stride(from: 0, to: steps, by: perRequest).map {
+                    (index: index, steps: min(perRequest, steps - $0))
                 }
             }
+
+            var left = totalSteps
+            try await zk.forEach(
+                requests,
+                request: { part -> Request<MultiResults>? in
+                    var multi = Multi()
+                    for _ in 0..<part.steps {
+                        multi.create(children[part.index], nil, acl: ACL.openToAll)
+                        multi.delete(children[part.index])
+                    }
+                    return .multi(multi)
+                },
+                receive: { part, outcome throws(Failure) in
+                    if case .failure(let error) = outcome { throw failure(at: part.index, error) }
+                    left -= part.steps
+                    progress.show("advancing sequence counters: \(left) steps left")
+                })
+        }
+
+        /// For each parent, a child path with the shortest unused name, since each step writes the path to the transaction log twice.
+        /// The node is created and deleted in one multi, so no reader ever sees it.
+        private func temporaryChildren(_ zk: ZooKeeper) async throws(Failure) -> [Path] {
+            var children = advances.map { $0.parent / "~" }
+            var unchecked = Array(children.indices)
+            while !unchecked.isEmpty {
+                var taken: [Int] = []
+                try await zk.forEach(
+                    unchecked, request: { Request.exists(children[$0]) },
+                    receive: { index, outcome throws(Failure) in
+                        switch outcome {
+                        case .success(let stat): if stat != nil { taken.append(index) }
+                        case .failure(let error): throw failure(at: index, error)
+                        }
+                    })
+
+                for index in taken { children[index] = Path(children[index].bytes + "~".utf8) }
+                unchecked = taken
+            }
+            return children
+        }
+
+        private func failure(at index: Int, _ cause: ClientError) -> Failure {
+            Failure(parent: advances[index].parent, steps: advances[index].steps, cause: cause)
         }
     }
 
@@ -114,31 +155,27 @@ package struct ChildCounters: Sendable {
     /// - Parameter created: the nodes that will be created first, each of which advances its parent's
     ///   counter by one.
     /// - Throws: `WriteDryRun.Refusal` if the recorded counters take more than `maximumSteps`, or `ClientError`.
-    package func plan(afterCreating created: [Path], _ zk: ZooKeeper) async throws -> Plan {
-        let newChildren = Dictionary(
-            created.compactMap { $0 == .root ? nil : $0.parent.map { ($0, Int64(1)) } },
-            uniquingKeysWith: +)
-        let new = Set(created)
-        var plan = Plan()
+    func plan(afterCreating created: [Path], _ zk: ZooKeeper) async throws -> Plan {
         // Guesses get only the steps that the recorded counters leave.
-        var parents = (wanted.keys.sorted() + guessed.keys.filter { wanted[$0] == nil }.sorted())[
-            ...]
-        while !parents.isEmpty {
-            let batch = parents.prefix(Self.window).map { ($0, zk.submit(.exists($0))) }
-            parents = parents.dropFirst(batch.count)
-            for (parent, stat) in batch {
-                guard
-                    let live = try await stat.value?.createdChildren
-                        ?? (new.contains(parent) ? 0 : nil)
-                else { continue }
+        let parents = wanted.keys.sorted() + guessed.keys.filter { wanted[$0] == nil }.sorted()
+        let new = Set(created.filter { wanted[$0] != nil || guessed[$0] != nil })
+        let newChildren = Self.childCounts(among: created)
+
+        var plan = Plan()
+        try await zk.forEachExisting(
+            parents, request: { Request.exists($0) },
+            receive: { parent, stat in
+                guard let live = stat?.createdChildren ?? (new.contains(parent) ? 0 : nil) else {
+                    return
+                }
                 let current = live + (newChildren[parent] ?? 0)
                 if let wanted = wanted[parent] {
                     plan.advance(parent, from: current, to: wanted)
                 } else {
                     plan.advance(parent, from: current, toOneOf: guessed[parent] ?? [])
                 }
-            }
-        }
+            })
+
         let total = plan.totalSteps
         if total > Self.maximumSteps, let most = plan.advances.max(by: { $0.steps < $1.steps }) {
             throw WriteDryRun.Refusal(
@@ -150,54 +187,39 @@ package struct ChildCounters: Sendable {
                     + "which makes applications such as ClickHouse lose data",
                 cause: nil)
         }
-        if total > Self.fewSteps,
-            try await zk.acceptsRequest(byteCount: Self.requestByteCount)
-        {
-            plan.requestByteCount = Self.requestByteCount
-        }
+
+        let byteCount = plan.advances.map { $0.steps * Self.stepBytes($0.parent, zk) }.max() ?? 0
+        plan.requestByteCount = try await zk.acceptedRequestBytes(
+            upTo: min(byteCount, Self.requestByteCount))
         return plan
     }
 
-    /// A child path with the shortest unused name, since each step writes the path to the
-    /// transaction log twice. The node is created and deleted in one multi, so no reader ever sees
-    /// it.
-    private static func temporaryChild(of parent: Path, _ zk: ZooKeeper) async throws(ClientError)
-        -> Path
-    {
-        var name = "~"
-        while try await zk.submit(.exists(parent / name)).value != nil { name += "~" }
-        return parent / name
+    /// How many of the nodes each parent has. Siblings usually follow each other, and are counted together.
+    private static func childCounts(among paths: [Path]) -> [Path: Int64] {
+        var counts: [Path: Int64] = [:]
+        var run = (parent: Path.root, count: Int64(0))
+        for path in paths where path != .root {
+            guard let parent = path.parent else { continue }
+            if parent != run.parent {
+                counts[run.parent, default: 0] += run.count
+                run = (parent, 0)
+            }
+            run.count += 1
+        }
+        counts[run.parent, default: 0] += run.count
+        return counts
     }
 
-    private static func advance(
-        _ parent: Path, by steps: Int, requestByteCount: Int, _ zk: ZooKeeper,
-        submitted: (Int) -> Void
-    ) async throws(ClientError) {
-        let child = try await temporaryChild(of: parent, zk)
-        let pathByteCount = child.bytes.count + (zk.chroot?.bytes.count ?? 0)
-        let perRequest = max(1, requestByteCount / (2 * pathByteCount + 100))
-        var left = steps
-        var pending: ArraySlice<Pending<MultiResults>> = []
-        while left > 0 {
-            let count = min(left, perRequest)
-            left -= count
-            var multi = Multi()
-            for _ in 0..<count {
-                multi.create(child, nil, acl: ACL.openToAll)
-                multi.delete(child)
-            }
-            pending.append(zk.submit(.multi(multi)))
-            submitted(count)
-            if pending.count == Self.window { _ = try await pending.removeFirst().value }
-        }
-        for answer in pending { _ = try await answer.value }
+    /// The room that creating and deleting a node needs in a multi.
+    private static func stepBytes(_ path: Path, _ zk: ZooKeeper) -> Int {
+        2 * (path.bytes.count + (zk.chroot?.bytes.count ?? 0)) + 100
     }
 }
 
 extension Stat {
     /// The number of children ever created. The `cversion` that clients see is twice that, minus
     /// the current number of children.
-    package var createdChildren: Int64 { Int64(UInt32(bitPattern: cversion &+ numChildren) / 2) }
+    var createdChildren: Int64 { Int64(UInt32(bitPattern: cversion &+ numChildren) / 2) }
 }
 
 extension Path {

@@ -3,11 +3,11 @@ import AviaryText
 import TestSupport
 import Testing
 
-@testable import AviaryShell
+@testable import AviaryBulkTools
 
 @Suite(.unit)
 struct ExportedNodeTests {
-    private func node(_ line: String) throws(ShellError) -> ExportedNode {
+    private func node(_ line: String) throws(ExportedNode.Problem) -> ExportedNode {
         let bytes = Array(line.utf8)[...]
         return try ExportedNode(bytes, isOld: ExportedNode.isOld(bytes))
     }
@@ -40,6 +40,7 @@ struct ExportedNodeTests {
     ])
     func `an invalid line is refused with its reason`(line: String, reason: String) {
         #expect(
-            #expect(throws: ShellError.self) { try node(line) }?.message.contains(reason) == true)
+            #expect(throws: ExportedNode.Problem.self) { try node(line) }?.message.contains(reason)
+                == true)
     }
 }

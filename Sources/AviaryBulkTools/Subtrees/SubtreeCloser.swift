@@ -1,25 +1,30 @@
-import AviaryClient
+package import AviaryClient
 import AviaryCommandLine
 
 /// Gives the nodes of a subtree that have the default ACL to their owner, while that owner keeps writing.
 ///
 /// Each parent is closed before its children are listed. With `acl.inherit`, a child is therefore
 /// either in that list or inherits the new ACL, and one pass is enough.
-struct SubtreeCloser {
-    struct Counts: Sendable {
-        var visited = 0
-        var closed = 0
+package struct SubtreeCloser {
+    package struct Counts: Sendable {
+        package var visited = 0
+        package var closed = 0
         /// The nodes that have an ACL of their own, with an entry for `world`.
-        var published = 0
+        package var published = 0
     }
 
-    let zk: ZooKeeper
-    let acl: [ACL]
+    private let zk: ZooKeeper
+    private let acl: [ACL]
 
-    /// The requests in flight. They hide the network's latency, and delay other clients' writes little.
-    private static let batchSize = 256
+    /// The nodes that are read again after a conflict.
+    private static let batchSize = 2048
 
-    func close(_ top: Path) async throws -> Counts {
+    package init(zk: ZooKeeper, acl: [ACL]) {
+        self.zk = zk
+        self.acl = acl
+    }
+
+    package func close(_ top: Path) async throws -> Counts {
         let progress = Progress()
         defer { progress.finish() }
 
@@ -44,32 +49,33 @@ struct SubtreeCloser {
         -> [Path]
     {
         var parents: [Path] = []
-        var writes: [(Path, Pending<Stat>)] = []
+        var open: [(path: Path, version: Int32)] = []
         var published = 0
-        for (path, read) in paths.map({ ($0, zk.submit(.getACL($0))) }) {
-            guard let node = try await read.valueUnlessMissing else { continue }
-            if node.acl.isOpenToAll {
-                writes.append((path, zk.submit(.setACL(path, acl, version: node.stat.aversion))))
-                continue
-            }
-            if !node.acl.worldPermissions.isEmpty { published += 1 }
-            if node.stat.numChildren > 0 { parents.append(path) }
-        }
+        try await zk.forEachExisting(
+            paths, request: { Request.getACL($0) },
+            receive: { path, node in
+                if node.acl.isOpenToAll { return open.append((path, node.stat.aversion)) }
+                if !node.acl.worldPermissions.isEmpty { published += 1 }
+                if node.stat.numChildren > 0 { parents.append(path) }
+            })
 
-        for (path, write) in writes {
-            guard let stat = try await write.valueUnlessMissing else { continue }
-            counts.closed += 1
-            if stat.numChildren > 0 { parents.append(path) }
-        }
+        try await zk.forEachExisting(
+            open, request: { Request.setACL($0.path, acl, version: $0.version) },
+            receive: { node, stat in
+                counts.closed += 1
+                if stat.numChildren > 0 { parents.append(node.path) }
+            })
         counts.published += published
         return parents
     }
 
     private func children(of parents: [Path]) async throws(ClientError) -> [Path] {
         var found: [Path] = []
-        for (parent, list) in parents.map({ ($0, zk.submit(.getChildren($0))) }) {
-            found += (try await list.valueUnlessMissing ?? []).map { parent / $0 }
-        }
+        try await zk.forEachExisting(
+            parents, request: { Request.getChildren($0) },
+            receive: { parent, names in
+                found += names.map { parent / $0 }
+            })
         return found
     }
 }

@@ -1,16 +1,16 @@
 import AviarySystem
 
 /// The input file of an import, which is read line by line in several passes.
-package final class ExportFile<Failure: Error> {
-    package struct Line {
-        package let number: Int
-        package let bytes: ArraySlice<UInt8>
+final class ExportFile<Failure: Error> {
+    struct Line {
+        let number: Int
+        let bytes: ArraySlice<UInt8>
     }
 
     private let maximumLineByteCount: Int
     private static var pieceByteCount: Int { 256 << 10 }
 
-    package let name: String
+    let name: String
     private let failure: (String) -> Failure
     private let descriptor: Descriptor
     private var buffer: [UInt8] = []
@@ -22,7 +22,7 @@ package final class ExportFile<Failure: Error> {
     ///   - maximumLineByteCount: the default is enough for a value of 1 MiB, even if every byte is
     ///     escaped and repeated in base64.
     ///   - failure: makes an error from its message.
-    package init(
+    init(
         _ name: String, maximumLineByteCount: Int = 16 << 20, failure: @escaping (String) -> Failure
     ) throws(Failure) {
         (self.name, self.maximumLineByteCount, self.failure) = (name, maximumLineByteCount, failure)
@@ -51,13 +51,13 @@ package final class ExportFile<Failure: Error> {
         return copy
     }
 
-    package func rewind() throws(Failure) {
+    func rewind() throws(Failure) {
         (buffer, start, lineNumber) = ([], 0, 0)
         do { try descriptor.rewind() } catch { throw failure("cannot read \(name): \(error)") }
     }
 
     /// The next line that is not blank; nil at the end.
-    package func next() throws(Failure) -> Line? {
+    func next() throws(Failure) -> Line? {
         while var bytes = try nextBytes() {
             lineNumber += 1
             if lineNumber == 1 {
@@ -73,7 +73,7 @@ package final class ExportFile<Failure: Error> {
         return nil
     }
 
-    package func error(at lineNumber: Int, _ problem: String) -> Failure {
+    func error(at lineNumber: Int, _ problem: String) -> Failure {
         failure("\(name), line \(lineNumber): \(problem)")
     }
 
