@@ -128,7 +128,7 @@ final class DiskThreads: Sendable {
             defer { driver.noteLogged(byteCount: byteCount) }
             func next(_ log: inout TransactionLog<PosixFiles>) -> DiskExecutor.Step? {
                 executor.next(after: log.lastZxid) { run in
-                    run.forEachEntry { log.append(zxid: $0, payload: $1) }
+                    log.append(run)
                     byteCount += run.byteCount
                 }
             }

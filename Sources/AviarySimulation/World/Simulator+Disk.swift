@@ -68,7 +68,7 @@ extension Simulator {
             server.orders.removeFirst(batch.count)
             server.executor.enqueue(batch)
             func append(_ run: ProposalRun) {
-                run.forEachEntry { server.log.append(zxid: $0, payload: $1) }
+                server.log.append(run)
                 for proposal in run { member.noteInBatch(proposal) }
             }
             while let step = server.executor.next(after: server.log.lastZxid, append: append) {

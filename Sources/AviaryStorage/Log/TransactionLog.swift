@@ -1,5 +1,4 @@
 package import AviaryWire
-import NIOCore
 
 /// Writes ZooKeeper's transaction log: files `log.<zxid>` of a header and framed, checksummed
 /// entries, with preallocated space.
@@ -21,7 +20,7 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
     /// The zxid of the last appended transaction.
     package private(set) var lastZxid: Zxid
     /// Entries that are appended but not known to be durable. They are flushed as one batch.
-    private var pending = ByteBuffer()
+    private var pending = LogBatch()
     /// The zxid of the first pending entry.
     private var firstPending: Zxid?
     /// An operation on the current file has failed.
@@ -50,7 +49,7 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
     }
 
     /// The size of the entries that the next `flush` writes.
-    package var pendingByteCount: Int { pending.readableBytes }
+    package var pendingByteCount: Int { pending.byteCount }
 
     /// The file that was written last; nil before the first write, and while entries await a `flush`.
     package var newest: NewestLog? {
@@ -62,14 +61,24 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
     ///
     /// - Precondition: the zxid is higher than all before it.
     package mutating func append(zxid: Zxid, payload: RawSpan) {
+        advance(to: zxid)
+        pending.append(copying: payload)
+    }
+
+    /// Like `append(zxid:payload:)` for each proposal.
+    package mutating func append(_ run: ProposalRun) {
+        guard run.byteCount >= run.count * LogBatch.sharedByteCount else {
+            return run.forEachEntry { append(zxid: $0, payload: $1) }
+        }
+        for proposal in run {
+            advance(to: proposal.zxid)
+            pending.append(sharing: proposal.bytes)
+        }
+    }
+
+    private mutating func advance(to zxid: Zxid) {
         precondition(zxid > lastZxid, "transactions are logged in order")
         firstPending = firstPending ?? zxid
-        let checksum = Adler32.checksum(payload)
-        pending.writeFields(byteCount: payload.byteCount + LogFormat.frameByteCount) { fields in
-            fields.write(checksum)
-            fields.write(payload)
-            fields.write(LogFormat.terminator)
-        }
         lastZxid = zxid
     }
 
@@ -127,30 +136,20 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
 
     private mutating func writePending() throws(StorageError) {
         guard var segment = current else { preconditionFailure("there is a file to write to") }
-        let end = segment.position + pending.readableBytes
+        let end = segment.position + pending.byteCount
         if preallocateBytes > 0 && end + LogFormat.reserveByteCount >= segment.size {
             repeat {
                 segment.size += preallocateBytes
             } while end + LogFormat.reserveByteCount >= segment.size
             try files.extend(segment.name, to: segment.size)
         }
-        let bytes = pending
-        try files.write(bytes.readableBytesSpan, to: segment.name, at: segment.position)
+        try pending.write(to: segment.name, at: segment.position, in: &files)
         try files.sync(segment.name)
         segment.position = end
         current = segment
         firstPending = nil
-        // Free a large buffer, because `clear` would keep the capacity of the largest batch
-        // forever.
-        if pending.capacity > Self.keptByteCount {
-            pending = ByteBuffer()
-        } else {
-            pending.clear()
-        }
+        pending.clear()
     }
-
-    /// A buffer larger than this is freed after its batch.
-    private static var keptByteCount: Int { 1 << 20 }
 
     /// The name and header are synced before space is preallocated, so a crash cannot leave a
     /// preallocated file without a header.
