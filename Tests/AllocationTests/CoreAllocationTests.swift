@@ -38,6 +38,15 @@ struct CoreAllocationTests {
             precondition(count <= 200, "\(count) allocations for 1000 pipelined writes")
         }
     }
+
+    @Test func `reads behind address ranges allocate no more than other reads`() async {
+        await #expect(processExitsWith: .success) {
+            let ranges = (1..<20).map { ACL(.all, "ip", ByteString("fd00:\($0)::/32")) }
+            let core = CountedCore(acl: ranges + [ACL(.all, "ip", "127.0.0.0/8")])
+            let count = core.allocations(of: .getData) { $0.writeGet("/a") }
+            precondition(count <= 20, "\(count) allocations for 1000 pipelined reads")
+        }
+    }
 }
 
 /// A core with one session, and the node /a.
@@ -47,7 +56,7 @@ final class CountedCore {
     private var core: ServerCore
     private let client: ConnectionID
 
-    init() {
+    init(acl: [ACL] = ACL.openToAll) {
         var settings = ServerSettings()
         settings.maximumTurnWork = .max
         var core = ServerCore(
@@ -63,7 +72,9 @@ final class CountedCore {
         self.client = client
         self.core = core
         _ = receive(.handshake())
-        _ = receive(.request(.create) { $0.writeCreate("/a", bytes: Self.value) })
+        let create = CreateRequest(
+            path: "/a", data: Self.value, acl: acl, flags: 0, ttlMilliseconds: nil)
+        _ = receive(.request(.create) { create.write(to: &$0) })
     }
 
     /// What the core allocates for a socket read with 1000 such requests, after a first one.

@@ -122,7 +122,7 @@ struct ConsoleAPI: Sendable {
             ?? request.value("start").flatMap { Int($0) } ?? 0
         let reader = monitor.read { core in core.reader(with: identities(request)) }
         let page = named.dropFirst(max(0, start)).prefix(max(0, limit)).map { child -> AdminJSON in
-            guard reader.mayRead(tree.acl(of: child.id)) else {
+            guard reader.mayRead(tree.examinedACL(of: child.id)) else {
                 let hidden = ["children", "bytes", "ephemeral"].map { ($0, AdminJSON.null) }
                 return .object([("name", .string("\(child.name)"))] + hidden)
             }

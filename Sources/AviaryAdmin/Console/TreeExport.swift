@@ -50,9 +50,9 @@ struct TreeExport {
             ephemeral += 1
             return .skipChildren
         }
-        let acl = branch.tree.acls[node.acl]
+        let acl = branch.tree.acls.examined(node.acl)
         let shown = branch.reader.masked(acl)
-        if shown != acl { maskedACLs += 1 }
+        if shown != acl.list { maskedACLs += 1 }
         let line = ExportLine(
             path, below: branch.path, owner: node.stat.owner, data: node.data, acl: shown,
             createdChildren: Int64(UInt32(bitPattern: node.stat.cversion)))

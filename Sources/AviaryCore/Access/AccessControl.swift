@@ -4,11 +4,20 @@ package import AviaryWire
 ///
 /// Source: ZooKeeperServer.checkACL and PrepRequestProcessor.fixupACL, ZooKeeper 3.9.5.
 struct AccessControl: Sendable {
+    /// The schemes that a server can turn off.
+    struct Schemes: OptionSet, Sendable {
+        let rawValue: UInt8
+
+        static let digest = Schemes(rawValue: 1)
+        static let sasl = Schemes(rawValue: 2)
+        static let x509 = Schemes(rawValue: 4)
+    }
+
     /// `skipACL`: ACL checks are disabled, so every operation is allowed.
     private let isOff: Bool
-    private let hasDigest: Bool
+    /// The schemes that ACLs may name.
+    private let schemes: Schemes
     private let sasl: SASLPolicy
-    private let hasX509: Bool
 
     /// `ServerSettings.maximumACLEntries`.
     private let maximumEntries: Int
@@ -19,91 +28,106 @@ struct AccessControl: Sendable {
         isOff = settings.skipACL
         maximumEntries = settings.maximumACLEntries
         maximumBytes = settings.maximumTransactionBytes / 2
-        hasDigest = authentication.digest != nil
         sasl = authentication.sasl
-        hasX509 = authentication.x509.isInACLs
+        schemes = [
+            authentication.digest != nil ? .digest : [], authentication.sasl.isInACLs ? .sasl : [],
+            authentication.x509.isInACLs ? .x509 : [],
+        ]
     }
 
-    func permits(_ list: [ACL], _ needed: Permissions, _ identities: [Identity]) -> Bool {
-        if isOff || list.isOpenToAll || list.isEmpty || identities.contains(.superUser) {
-            return true
-        }
-        return list.contains { entry in
-            !entry.permissions.isDisjoint(with: needed) && matches(entry.identity, identities)
-        }
+    // MARK: Checking permissions
+
+    func permits(_ acl: ExaminedACL, _ needed: Permissions, _ identities: [Identity]) -> Bool {
+        if isOff || !acl.worldPermissions.isDisjoint(with: needed) { return true }
+        return identities.contains { grants(acl, needed, to: $0) || $0 == .superUser }
     }
 
     func check(
-        _ list: [ACL], _ needed: Permissions, _ identities: [Identity]
+        _ acl: ExaminedACL, _ needed: Permissions, _ identities: [Identity]
     ) throws(ZooKeeperError) {
-        if !permits(list, needed, identities) { throw .noAuth }
+        if !permits(acl, needed, identities) { throw .noAuth }
     }
 
-    /// Constants, because a literal would be converted to bytes on every comparison.
-    private enum Scheme {
-        static let world: ByteString = "world"
-        static let anyone: ByteString = "anyone"
-        static let digest: ByteString = "digest"
-        static let sasl: ByteString = "sasl"
-        static let ip: ByteString = "ip"
-        static let x509 = X509Policy.scheme
-    }
-
-    func matches(_ wanted: Identity, _ identities: [Identity]) -> Bool {
-        switch wanted.scheme {
-        case Scheme.world: wanted.id == Scheme.anyone
-        case Scheme.digest: hasDigest && identities.contains(wanted)
-        case Scheme.sasl: sasl.isInACLs && sasl.matches(wanted.id, identities)
-        case Scheme.x509: identities.contains(wanted)
-        case Scheme.ip:
-            identities.contains { identity in
-                identity.scheme == Scheme.ip && IPRange(wanted.id)?.contains(identity.id) == true
+    private func grants(_ acl: ExaminedACL, _ needed: Permissions, to own: Identity) -> Bool {
+        guard own.isAddress else {
+            return acl.list.contains { entry in
+                !entry.permissions.isDisjoint(with: needed) && names(entry.identity, own)
             }
-        default: false
+        }
+        guard !acl.addressRules.isEmpty, let address = IPAddress(own.id.bytes.raw) else {
+            return false
+        }
+        return acl.addressRules.contains { rule in
+            rule.range.contains(address) && !rule.permissions.isDisjoint(with: needed)
         }
     }
 
-    /// The ACL to store: `auth` entries are replaced by the caller's identities, and duplicates are
-    /// removed.
-    func stored(
-        _ list: [ACL]?, for identities: [Identity]
-    ) throws(ZooKeeperError) -> [ACL] {
-        guard let list, (1...maximumEntries).contains(list.count) else { throw .invalidACL }
-        if list == ACL.openToAll { return list }
+    /// Whether the identity of a tenant, which is written like that of an ACL entry, matches a client.
+    func matches(_ wanted: Identity, _ identities: [Identity]) -> Bool {
+        if wanted.isAddress { return IPRange(wanted.id)?.contains(anyOf: identities) == true }
+        return wanted == ACL.openToAll[0].identity || identities.contains { names(wanted, $0) }
+    }
+
+    /// Whether an entry's identity stands for one that a client has by logging in.
+    private func names(_ wanted: Identity, _ own: Identity) -> Bool {
+        guard wanted.scheme.isEqual(to: own.scheme) else { return false }
+        if own.scheme.isEqual(to: Scheme.sasl) {
+            return schemes.contains(.sasl) && sasl.matches(wanted.id, user: own.id)
+        }
+        guard wanted.id.isEqual(to: own.id) else { return false }
+        return own.scheme == Scheme.x509 || own.scheme == Scheme.digest && schemes.contains(.digest)
+    }
+
+    /// The ACL with its digest hashes masked, or unchanged if the caller has the admin permission.
+    func masked(_ acl: ExaminedACL, for identities: [Identity]) -> [ACL] {
+        permits(acl, .admin, identities) ? acl.list : acl.list.withoutHashes
+    }
+
+    // MARK: Validating lists
+
+    /// Refuses a null or empty list, and one that is too long to be worth examining.
+    func checkEntryCount(_ count: Int?) throws(ZooKeeperError) {
+        guard let count, (1...maximumEntries).contains(count) else { throw .invalidACL }
+    }
+
+    /// The list to store in place of a requested one: `auth` entries are replaced by the caller's
+    /// identities, and duplicates are removed. Nil if the requested list is stored as it is.
+    func replacement(
+        of acl: ExaminedACL, for identities: [Identity]
+    ) throws(ZooKeeperError) -> [ACL]? {
+        guard schemes.isSuperset(of: acl.schemes) else { throw .invalidACL }
+        if acl.isNormal {
+            guard acl.encodedByteCount <= maximumBytes else { throw .invalidACL }
+            return nil
+        }
+
         var result: [ACL] = []
-        for entry in Self.withoutRepetition(list) {
-            guard entry.identity.scheme == "auth" else {
-                guard supports(entry.identity.scheme), entry.identity.isWellFormed else {
-                    throw .invalidACL
-                }
+        for entry in Self.withoutRepetition(acl.list) {
+            guard entry.identity.scheme == Scheme.auth else {
+                guard entry.identity.isWellFormed else { throw .invalidACL }
                 result.append(entry)
                 continue
             }
-            let own = identities.filter {
-                $0.scheme == "digest" || $0.scheme == Scheme.x509
-                    || ($0.scheme == "sasl" && sasl.isInACLs)
-            }
-            if own.isEmpty { throw .invalidACL }
-            for identity in own {
+            let countBefore = result.count
+            for identity in identities where standsInForAuth(identity) {
                 result.append(ACL(entry.permissions, identity.scheme, identity.id))
             }
+            if result.count == countBefore { throw .invalidACL }
         }
+
         result = Self.withoutRepetition(result)
         let bytes = result.reduce(0) { $0 + $1.byteCount }
         guard result.count <= maximumEntries, bytes <= maximumBytes else { throw .invalidACL }
         return result
     }
 
-    private func supports(_ scheme: ByteString) -> Bool {
-        switch scheme {
-        case Scheme.digest: hasDigest
-        case Scheme.sasl: sasl.isInACLs
-        case Scheme.x509: hasX509
-        default: true
-        }
+    private func standsInForAuth(_ identity: Identity) -> Bool {
+        identity.scheme == Scheme.digest || identity.scheme == Scheme.x509
+            || identity.scheme == Scheme.sasl && schemes.contains(.sasl)
     }
 
     private static func withoutRepetition(_ list: [ACL]) -> [ACL] {
+        if list.count == 1 { return list }
         var seen: Set<ACL> = []
         return list.filter { seen.insert($0).inserted }
     }
@@ -114,10 +138,27 @@ struct AccessControl: Sendable {
             separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
         return parts.lastIndex { !$0.isEmpty } == 1
     }
+}
 
-    /// The ACL with its digest hashes masked, or unchanged if the caller has the admin permission.
-    func masked(_ list: [ACL], for identities: [Identity]) -> [ACL] {
-        permits(list, .admin, identities) ? list : list.withoutHashes
+/// Constants, because a literal would be converted to bytes on every comparison.
+private enum Scheme {
+    static let world: ByteString = "world"
+    static let auth: ByteString = "auth"
+    static let digest: ByteString = "digest"
+    static let ip: ByteString = "ip"
+    static let sasl = SASLPolicy.scheme
+    static let x509 = X509Policy.scheme
+}
+
+extension AccessControl.Schemes {
+    /// Empty for any other scheme.
+    init(named name: ByteString) {
+        switch name {
+        case Scheme.digest: self = .digest
+        case Scheme.sasl: self = .sasl
+        case Scheme.x509: self = .x509
+        default: self = []
+        }
     }
 }
 
@@ -136,12 +177,20 @@ extension Identity {
     /// Whether this is a valid ACL identity on a server that has its scheme enabled.
     package var isWellFormed: Bool {
         switch scheme {
-        case "world": id == "anyone"
-        case "digest": AccessControl.isDigestID(id)
-        case "sasl": SASLPolicy.isValid(id)
-        case X509Policy.scheme: DistinguishedNameSyntax.isValid(id)
-        case "ip": IPRange(id) != nil
+        case Scheme.world: self == ACL.openToAll[0].identity
+        case Scheme.digest: AccessControl.isDigestID(id)
+        case Scheme.sasl: SASLPolicy.isValid(id)
+        case Scheme.x509: DistinguishedNameSyntax.isValid(id)
+        case Scheme.ip: IPRange(id) != nil
         default: false
         }
     }
+
+    var isAddress: Bool { scheme.isEqual(to: Scheme.ip) }
+}
+
+extension ByteString {
+    /// Like `==`, which compares one byte at a time.
+    @inline(__always)
+    func isEqual(to other: ByteString) -> Bool { bytes.raw.isEqual(to: other.bytes.raw) }
 }

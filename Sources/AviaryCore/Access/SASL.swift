@@ -60,14 +60,13 @@ package struct SASLPolicy: Sendable {
         return superUsers.contains(user) ? [identity, .superUser] : [identity]
     }
 
-    /// Whether an ACL entry's id matches one of a connection's identities.
-    func matches(_ wanted: ByteString, _ identities: [Identity]) -> Bool {
-        identities.contains { identity in
-            identity.scheme == Self.scheme
-                && (identity.id == wanted || identity.id == "super"
-                    || (anyUser != nil && wanted == anyUser))
-        }
+    /// Whether an ACL entry's id matches a user.
+    func matches(_ wanted: ByteString, user: ByteString) -> Bool {
+        user.isEqual(to: wanted) || user == Self.matchesEveryEntry
+            || wanted == anyUser
     }
+
+    private static let matchesEveryEntry: ByteString = "super"
 
     /// Whether an id is a user name or a Kerberos principal: `user`, `service/host@REALM`.
     ///

@@ -35,13 +35,13 @@ extension Database {
     ///
     /// - Parameter batch: consecutive events with the same recipients, who share one copy.
     private mutating func notify(
-        _ type: WatchEventType, _ path: RawSpan, _ acl: [ACL], _ header: TxnHeader,
+        _ type: WatchEventType, _ path: RawSpan, _ acl: ExaminedACL, _ header: TxnHeader,
         batch: inout ByteBuffer, _ connections: inout ConnectionTable, _ context: inout StepContext
     ) {
         watches.fire(type, at: path, into: &firedSlots)
         if firedSlots.isEmpty { return }
         context.statistics.countWatches(firedSlots.count, of: type)
-        let isOpen = acl == ACL.openToAll
+        let isOpen = acl.worldPermissions.contains(.read)
         var slots = exchange(&firedSlots, with: [])
         slots.removeAll {
             !connections[$0].exists || connections[$0].phase == .closing

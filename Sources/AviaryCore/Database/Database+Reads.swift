@@ -159,9 +159,10 @@ extension Database {
         to id: NodeID, _ permissions: Permissions, on slot: UInt32,
         _ connections: inout ConnectionTable, _ context: inout StepContext
     ) throws(ZooKeeperError) {
-        let acl = tree.acl(of: id)
-        context.turnWork += acl.count * connections[slot].identities.count / Self.comparisonsPerWork
-        try access.check(acl, permissions, connections[slot].identities)
+        let acl = tree.examinedACL(of: id)
+        let identities = connections[slot].identities
+        context.turnWork += acl.list.count * identities.count / Self.comparisonsPerWork
+        try access.check(acl, permissions, identities)
     }
 
     private mutating func writeACL(
@@ -171,7 +172,7 @@ extension Database {
         guard let path = request.path else { throw .marshallingError }
         let id = try readable(
             path.bytes.raw, on: slot, needing: [.read, .admin], &connections, &context)
-        let list = access.masked(tree.acl(of: id), for: connections[slot].identities)
+        let list = access.masked(tree.examinedACL(of: id), for: connections[slot].identities)
         ACL.writeList(list, to: &reply)
         tree.stat(of: id).write(to: &reply)
     }
@@ -228,7 +229,6 @@ extension Database {
     /// Nodes visited, and identities compared, per unit of work (about 100 ns).
     private static let nodesPerWork = 4
     private static let comparisonsPerWork = 8
-    private static let workPerSortedPath = 10
 
     // MARK: The connection itself
 
@@ -239,12 +239,23 @@ extension Database {
         let blank = UInt8(ascii: " ")
         let trimmed = (prefix?.bytes ?? []).drop { $0 <= blank }.reversed().drop { $0 <= blank }
         let isAll = trimmed.isEmpty || Array(trimmed) == Path.root.bytes
-        let owned = tree.ephemeralPaths(of: connections[slot].session)
-        context.turnWork += owned.count * Self.workPerSortedPath
-        let paths = owned.filter {
-            isAll || $0.bytes.starts(with: prefix?.bytes ?? [])
+        let wanted = isAll ? [] : prefix?.bytes ?? []
+        let owned = tree.ephemerals[connections[slot].session] ?? []
+        context.turnWork += owned.count
+
+        // The paths are in no order, as Apache's are. Their count is known only at the end.
+        let start = reply.writerIndex
+        var count: Int32 = 0
+        reply.writeInteger(count)
+        var cursor = PathCursor()
+        for id in owned {
+            cursor.move(to: id, in: tree)
+            let path = cursor.path
+            guard path.extracting(first: wanted.count).isEqual(to: wanted.raw) else { continue }
+            reply.writeFields(byteCount: JuteFields.byteCount(of: path)) { $0.write(path) }
+            count += 1
         }
-        reply.writeVector(paths) { $0.writeJute($1) }
+        reply.setInteger(count, at: start)
     }
 
     private func writeIdentities(

@@ -18,7 +18,6 @@ package struct FeedGrant: Hashable, Sendable {
         guard identity.scheme == "ip" else {
             return identity.scheme == "world" || identities.contains(identity)
         }
-        let range = IPRange(identity.id)
-        return identities.contains { $0.scheme == "ip" && range?.contains($0.id) == true }
+        return IPRange(identity.id)?.contains(anyOf: identities) == true
     }
 }

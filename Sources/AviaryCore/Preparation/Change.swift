@@ -107,11 +107,13 @@ extension WritePreparer {
     ) throws(ZooKeeperError) {
         guard request.path.isValidPath else { throw .badArguments }
         let path = request.path.withoutRootSlash
-        let acl = try access.stored(request.acl, for: requester.identities)
+        try access.checkEntryCount(request.acl?.count)
+        let requested = aclExaminer.examine(request.acl ?? [], besides: tree.acls)
+        let acl = try storedACL(requested, for: requester, in: tree)
         let hash = tree.hasher.hash(path)
         guard let before = state(of: path, hash: hash, in: tree) else { throw .noNode }
         if ReservedPath.coversSettings(path) {
-            try checkACL(ofSettings: acl, for: requester)
+            try checkACL(ofSettings: acl.list, for: requester)
         } else {
             try checkAccess(to: before, .admin, for: requester, in: tree)
         }
@@ -120,7 +122,7 @@ extension WritePreparer {
         var node = before
         node.stat.aversion = Self.version(after: node.stat.aversion)
         outstanding.set(path, hash: hash, to: node, acl, before: before, zxid: requester.zxid)
-        let record = SetACLRecord(path: request.path, acl: acl, version: node.stat.aversion)
+        let record = SetACLRecord(path: request.path, acl: acl.list, version: node.stat.aversion)
         entry.write(.setACL, byteCount: record.byteCount) { record.write(to: &$0) }
     }
 

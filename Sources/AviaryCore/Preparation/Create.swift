@@ -11,7 +11,12 @@ extension WritePreparer {
         guard let parentLength = request.path.parentLength, !request.path.containsNull else {
             throw .badArguments
         }
-        var acl = try access.stored(request.acl, for: requester.identities)
+        var acl = ExaminedACL.openToAll
+        if !request.acl.isOpenToAll {
+            try access.checkEntryCount(request.acl.count)
+            let requested = aclExaminer.examine(request.acl, besides: tree.acls)
+            acl = try storedACL(requested, for: requester, in: tree)
+        }
 
         let parentPath = request.path.extracting(first: parentLength)
         guard let parent = lookUp(parentPath, in: tree) else { throw .noNode }
@@ -25,13 +30,13 @@ extension WritePreparer {
 
         // The record has the substituted ACL, so a member or a tool that applies it needs no such rule.
         var inherits =
-            live.aclInheritance.passesOn(from: parentPath) && request.acl == ACL.openToAll
+            live.aclInheritance.passesOn(from: parentPath) && request.acl.isOpenToAll
         if inherits { acl = outstanding.acl(of: parent.state, tree.acls) }
 
         // This ACL also protects the settings while a server leads that does not know them.
         if ReservedPath.coversSettings(request.path) {
             try checkCreate(ofSettings: request, code)
-            acl = ACL.readableByAll
+            acl = aclExaminer.examine(ACL.readableByAll, besides: tree.acls)
             inherits = false
         }
 
@@ -42,28 +47,32 @@ extension WritePreparer {
             let number = try nextSequenceNumber(below: parentPath, parent.state, for: requester)
             let path = [UInt8](copying: request.path) + Self.suffix(number)
             let record = CreateRecord(
-                path: path.raw, data: request.data, acl: acl, isEphemeral: isEphemeral,
+                path: path.raw, data: request.data, acl: acl.list, isEphemeral: isEphemeral,
                 parentCVersion: parentCVersion, ttlMilliseconds: ttl)
             try prepare(
-                record, code, below: parent, parentLength, inherits: inherits, for: requester,
+                record, code, below: parent, parentLength, newACL: inherits ? nil : acl,
+                for: requester,
                 in: tree, into: &entry)
         } else {
             let record = CreateRecord(
-                path: request.path, data: request.data, acl: acl, isEphemeral: isEphemeral,
+                path: request.path, data: request.data, acl: acl.list, isEphemeral: isEphemeral,
                 parentCVersion: parentCVersion, ttlMilliseconds: ttl)
             try prepare(
-                record, code, below: parent, parentLength, inherits: inherits, for: requester,
+                record, code, below: parent, parentLength, newACL: inherits ? nil : acl,
+                for: requester,
                 in: tree, into: &entry)
         }
     }
 
-    /// - Parameter inherits: the record has the parent's ACL.
+    /// - Parameter newACL: the record's ACL; nil if it is inherited from the parent.
     private mutating func prepare(
         _ record: borrowing CreateRecord, _ code: OpCode, below parent: FoundNode,
-        _ parentLength: Int, inherits: Bool, for requester: Requester, in tree: borrowing DataTree,
+        _ parentLength: Int, newACL: ExaminedACL?, for requester: Requester,
+        in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         let path = record.path
+        let inherits = newACL == nil
         guard path.isValidPath else { throw .badArguments }
         let hash = tree.hasher.hash(path)
         if path.isRoot || state(of: path, hash: hash, in: tree) != nil { throw .nodeExists }
@@ -89,7 +98,7 @@ extension WritePreparer {
         let bytes = DataTree.memoryBytes(
             nameLength: path.byteCount - parentLength - 1, dataLength: dataLength,
             owner: stat.owner)
-        let aclBytes = inherits ? 0 : tree.acls.growth(by: record.acl)
+        let aclBytes = newACL.map { tree.acls.growth(by: $0) } ?? 0
         try claimMemory(
             bytes + aclBytes, at: path, for: node, by: requester, in: tree)
         noteQuota(of: quota, nodes: 1, bytes: dataLength, by: requester.zxid, in: tree)
@@ -104,9 +113,7 @@ extension WritePreparer {
 
         // An inherited ACL keeps the parent's id. That stays valid, because the new node is applied
         // before any later change of the parent, and then holds a reference itself.
-        outstanding.set(
-            path, hash: hash, to: node, inherits ? nil : record.acl, before: nil,
-            zxid: requester.zxid)
+        outstanding.set(path, hash: hash, to: node, newACL, before: nil, zxid: requester.zxid)
         prepared.append(
             PreparedWrites.Write(zxid: requester.zxid, node: grown.id, content: node.content))
         if inherits { inheritedByteCount += recordByteCount - path.byteCount - dataLength }

@@ -115,13 +115,14 @@ struct OutstandingChanges: ~Copyable, Sendable {
     /// - Returns: the previous state's contribution to the digest.
     @discardableResult
     mutating func set(
-        _ path: RawSpan, hash: UInt32, to state: NodeState, _ acl: [ACL]? = nil,
+        _ path: RawSpan, hash: UInt32, to state: NodeState, _ acl: ExaminedACL? = nil,
         before: NodeState?, zxid: Zxid
     ) -> UInt64 {
         let value = state.digestValue
         var state = state
         if let acl {
-            state.acl = acl == ACL.openToAll ? .openToAll : .outstanding(acls.use(acl))
+            let id = acls.use(acl)
+            state.acl = id == .openToAll ? .openToAll : .outstanding(id)
         } else if case .outstanding(let id) = state.acl {
             acls.useAgain(id)
         }
@@ -268,10 +269,10 @@ struct OutstandingChanges: ~Copyable, Sendable {
     }
 
     /// Resolves a state's ACL in this table or the tree's.
-    func acl(of state: NodeState, _ applied: borrowing ACLTable) -> [ACL] {
+    func acl(of state: NodeState, _ applied: borrowing ACLTable) -> ExaminedACL {
         switch state.acl {
-        case .applied(let id): applied[id]
-        case .outstanding(let id): acls[id]
+        case .applied(let id): applied.examined(id)
+        case .outstanding(let id): acls.examined(id)
         }
     }
 

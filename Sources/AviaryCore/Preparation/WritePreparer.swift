@@ -23,6 +23,7 @@ extension RawSpan {
 struct WritePreparer: ~Copyable, Sendable {
     let settings: ServerSettings
     let access: AccessControl
+    var aclExaminer = ACLExaminer()
     var live: LiveSettings
     var settingsSource: any SettingsSource
     /// The last valid value for the settings node, so that its commit need not parse it again.
@@ -174,6 +175,16 @@ extension WritePreparer {
                 live.privileges.includesAdministrator(requester.identities)
             else { throw error }
         }
+    }
+
+    /// The ACL to store for a requested one.
+    mutating func storedACL(
+        _ requested: ExaminedACL, for requester: Requester, in tree: borrowing DataTree
+    ) throws(ZooKeeperError) -> ExaminedACL {
+        guard let list = try access.replacement(of: requested, for: requester.identities) else {
+            return requested
+        }
+        return aclExaminer.examine(list, besides: tree.acls)
     }
 
     /// Records an outstanding change to a path.

@@ -9,46 +9,46 @@ package struct ACLTable: Sendable {
     }
 
     private struct Entry: Sendable {
-        var list: [ACL]
+        var acl: ExaminedACL
         var uses: Int
     }
 
-    private var entries: ContiguousArray = [Entry(list: ACL.openToAll, uses: 1)]
-    private var numbers: [[ACL]: ID] = [ACL.openToAll: .openToAll]
+    private var entries: ContiguousArray = [Entry(acl: .openToAll, uses: 1)]
+    /// Finds the entries in use, except `openToAll`.
+    private var index = HashIndex()
     private var freeList = FreeList()
-    /// The list of the last `use`, other than `openToAll`. Consecutive creates tend to have the same.
-    private var recent = ID.openToAll
 
     /// The memory that the lists take.
     private(set) var byteCount = 0
 
+    package subscript(id: ID) -> [ACL] { examined(id).list }
+
+    package func examined(_ id: ID) -> ExaminedACL { entries[Int(id.rawValue)].acl }
+
+    /// - Parameter hash: see `ExaminedACL.hash(of:)`.
+    func find(_ encoded: borrowing EncodedACL, hash: UInt32) -> ExaminedACL? {
+        let number = index.find(hash: hash) { encoded.isEqual(to: entries[Int($0)].acl.list) }
+        return number.map { entries[Int($0)].acl }
+    }
+
+    @inline(__always)
+    private func id(of acl: ExaminedACL) -> ID? {
+        if acl === ExaminedACL.openToAll { return .openToAll }
+        return index.find(hash: acl.hash) { entries[Int($0)].acl == acl }.map(ID.init)
+    }
+
     /// The memory that `use` would add.
-    func growth(by list: [ACL]) -> Int {
-        list == ACL.openToAll || numbers[list] != nil ? 0 : Self.byteCount(of: list)
-    }
-
-    private static func byteCount(of list: [ACL]) -> Int {
-        let overhead = 128
-        return list.reduce(overhead) {
-            $0 + overhead + $1.identity.scheme.bytes.count + $1.identity.id.bytes.count
-        }
-    }
-
-    package subscript(id: ID) -> [ACL] { entries[Int(id.rawValue)].list }
-
-    /// A list that `use` finds without hashing it.
-    var recentList: [ACL] { self[recent] }
+    func growth(by acl: ExaminedACL) -> Int { id(of: acl) == nil ? acl.byteCount : 0 }
 
     /// Interns an ACL, and increments its reference count.
-    mutating func use(_ list: [ACL]) -> ID {
-        if list.isOpenToAll { return .openToAll }
-        if list != recentList { recent = numbers[list] ?? insert(list) }
-        entries[Int(recent.rawValue)].uses += 1
-        return recent
+    mutating func use(_ acl: ExaminedACL) -> ID {
+        let id = id(of: acl) ?? insert(acl)
+        useAgain(id)
+        return id
     }
 
-    private mutating func insert(_ list: [ACL]) -> ID {
-        let entry = Entry(list: list, uses: 0)
+    private mutating func insert(_ acl: ExaminedACL) -> ID {
+        let entry = Entry(acl: acl, uses: 0)
         let id: ID
         if let free = freeList.take(below: entries.count) {
             id = ID(rawValue: free)
@@ -57,8 +57,8 @@ package struct ACLTable: Sendable {
             id = ID(rawValue: UInt32(entries.count))
             entries.append(entry)
         }
-        numbers[list] = id
-        byteCount += Self.byteCount(of: list)
+        index.insert(hash: acl.hash, id.rawValue)
+        byteCount += acl.byteCount
         return id
     }
 
@@ -70,7 +70,7 @@ package struct ACLTable: Sendable {
     /// How many nodes have an ACL with an entry for one of these identities.
     func useCount(naming identities: [Identity]) -> Int {
         entries.reduce(0) { sum, entry in
-            entry.list.contains { identities.contains($0.identity) } ? sum + entry.uses : sum
+            entry.acl.list.contains { identities.contains($0.identity) } ? sum + entry.uses : sum
         }
     }
 
@@ -79,15 +79,13 @@ package struct ACLTable: Sendable {
 
     mutating func release(_ id: ID) {
         if id == .openToAll { return }
-        let index = Int(id.rawValue)
-        entries[index].uses -= 1
-        if entries[index].uses > 0 { return }
+        let place = Int(id.rawValue)
+        entries[place].uses -= 1
+        if entries[place].uses > 0 { return }
 
-        if recent == id { recent = .openToAll }
-        byteCount -= Self.byteCount(of: entries[index].list)
-        numbers[entries[index].list] = nil
-        numbers.releaseSpareCapacity()
-        entries[index] = Entry(list: [], uses: 0)
+        let acl = exchange(&entries[place].acl, with: .openToAll)
+        byteCount -= acl.byteCount
+        index.remove(hash: acl.hash, id.rawValue)
         entries.cutEnd { $0.uses == 0 }
         freeList.add(id.rawValue, below: entries.count)
     }
@@ -95,7 +93,7 @@ package struct ACLTable: Sendable {
     /// The ACLs in use except `openToAll`, with the keys they have in a snapshot.
     package var keyed: [(key: Int64, list: [ACL])] {
         entries.indices.dropFirst().filter { entries[$0].uses > 0 }.map {
-            (key: Int64($0), list: entries[$0].list)
+            (key: Int64($0), list: entries[$0].acl.list)
         }
     }
 }

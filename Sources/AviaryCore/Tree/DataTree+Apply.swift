@@ -88,7 +88,7 @@ extension DataTree {
     ) throws(WireError) {
         switch type {
         case .create, .create2, .createContainer, .createTTL:
-            _ = try CreateRecord(type, from: &reader, likelyACL: acls.recentList)
+            _ = try CreateRecord(type, from: &reader) { _ in [] }
         case .setData: _ = try SetDataRecord(from: &reader)
         case .delete, .deleteContainer: _ = try reader.readPresentRange()
         case .check: _ = try VersionRecord(from: &reader)
@@ -108,9 +108,13 @@ extension DataTree {
     ) throws(WireError) -> OperationResult {
         switch type {
         case .create, .create2, .createContainer, .createTTL:
-            let record = try CreateRecord(type, from: &reader, likelyACL: acls.recentList)
+            var acl = ExaminedACL.openToAll
+            let record = try CreateRecord(type, from: &reader) { encoded in
+                acl = aclExaminer.examine(encoded, besides: acls)
+                return acl.list
+            }
             return applyCreate(
-                header, type, record, prepared.take(of: header.zxid), firing: &events)
+                header, type, record, acl, prepared.take(of: header.zxid), firing: &events)
         case .setData:
             let record = try SetDataRecord(from: &reader)
             return applySetData(header, record, prepared.take(of: header.zxid), firing: &events)
@@ -135,7 +139,8 @@ extension DataTree {
     ) -> OperationResult {
         switch txn {
         case .create(let create):
-            return applyCreate(header, type, create.record, firing: &events)
+            let acl = examine(create.acl)
+            return applyCreate(header, type, create.record, acl, firing: &events)
         case .delete(let path): return applyDelete(path.bytes.raw, header.zxid, firing: &events)
         case .setData(let path, let data, let version):
             let record = SetDataRecord(path: path.bytes.raw, data: data?.raw, version: version)
@@ -160,8 +165,9 @@ extension DataTree {
         if let id = prepared?.knownNode { id } else { find(path) }
     }
 
+    /// - Parameter acl: the record's ACL.
     private mutating func applyCreate(
-        _ header: TxnHeader, _ type: OpCode, _ create: borrowing CreateRecord,
+        _ header: TxnHeader, _ type: OpCode, _ create: borrowing CreateRecord, _ acl: ExaminedACL,
         _ prepared: PreparedWrites.Write? = nil,
         firing events: inout WatchEvents
     ) -> OperationResult {
@@ -181,7 +187,7 @@ extension DataTree {
         }
         if isNewlyBusy { busyParents.insert(parent) }
         if let existing {
-            setACL(of: existing, create.acl)
+            setACL(of: existing, acl)
             return .failed(ZooKeeperError.nodeExists.rawValue)
         }
         let stat = StatPersisted(
@@ -189,15 +195,15 @@ extension DataTree {
             owner: create.owner(type, session: header.session))
         insertNode(
             path: path, hash: hash, parent: parent, parentLength: parentLength, data: create.data,
-            acl: create.acl, stat: stat, content: prepared?.content)
+            acl: acl, stat: stat, content: prepared?.content)
         let dataLength = create.data?.byteCount ?? 0
         countQuota(ofCreated: path, bytes: dataLength)
         noteSettings(at: path)
         writes.add(path, bytes: dataLength)
-        events.add(.nodeCreated, at: path, acl: create.acl)
+        events.add(.nodeCreated, at: path, acl: acl)
         events.add(
             .nodeChildrenChanged, atParentOf: path, parentLength: parentLength,
-            acl: acls[aclID(of: parent)])
+            acl: examinedACL(of: parent))
         return .created(
             stat.clientStat(
                 dataLength: dataLength, numChildren: 0, extendedTypes: extendedTypes))
@@ -235,10 +241,10 @@ extension DataTree {
         firing events: inout WatchEvents
     ) -> ByteBlock? {
         let (parent, dataLength) = nodes.read(id) { ($0.parent, $0.dataLength) }
-        events.add(.nodeDeleted, at: path, acl: acl(of: id))
+        events.add(.nodeDeleted, at: path, acl: examinedACL(of: id))
         events.add(
             .nodeChildrenChanged, atParentOf: path, parentLength: parentLength,
-            acl: acl(of: parent))
+            acl: examinedACL(of: parent))
         let remains = removeNode(id, path: path, hash: hash)
         countQuota(ofDeleted: path, bytes: dataLength)
         noteSettings(at: path)
@@ -271,7 +277,7 @@ extension DataTree {
         approximateDataSize += length - formerLength
         countQuota(at: path, nodes: 0, bytes: length - formerLength)
         writes.add(path, bytes: length)
-        events.add(.nodeDataChanged, at: path, acl: acls[acl])
+        events.add(.nodeDataChanged, at: path, acl: acls.examined(acl))
         return .changed(
             stat.clientStat(
                 dataLength: length, numChildren: numChildren, extendedTypes: extendedTypes))
@@ -286,6 +292,7 @@ extension DataTree {
         _ path: Path, _ acl: [ACL], _ version: Int32
     ) -> OperationResult {
         guard let id = find(path) else { return .noNode }
+        let acl = examine(acl)
         setACL(of: id, acl)
         updateStat(of: id) { $0.aversion = version }
         return .changed(stat(of: id))
@@ -354,7 +361,8 @@ extension DataTree {
     ///   - hash: the hash of the path.
     ///   - parentLength: the length of the parent's path; 0 for the root, which has no parent.
     mutating func insertNode(
-        path: RawSpan, hash: UInt32, parent: NodeID, parentLength: Int, data: RawSpan?, acl: [ACL],
+        path: RawSpan, hash: UInt32, parent: NodeID, parentLength: Int, data: RawSpan?,
+        acl: ExaminedACL,
         stat: StatPersisted, content known: CRC32? = nil
     ) {
         let (first, numChildren) =
@@ -489,7 +497,7 @@ extension DataTree {
         }
     }
 
-    private mutating func setACL(of id: NodeID, _ acl: [ACL]) {
+    private mutating func setACL(of id: NodeID, _ acl: ExaminedACL) {
         let old = nodes[id].acl
         nodes[record: id].acl = acls.use(acl)
         acls.release(old)

@@ -5,6 +5,7 @@ package import NIOCore
 package struct DataTree: ~Copyable, Sendable {
     var nodes = NodeTable()
     package internal(set) var acls = ACLTable()
+    var aclExaminer = ACLExaminer()
     /// Maps a path to its node. A `TreeSnapshot` does not share the index, because copy-on-write
     /// would force the next create to copy the index.
     var index = HashIndex()
@@ -135,6 +136,10 @@ package struct DataTree: ~Copyable, Sendable {
 
     package func acl(of id: NodeID) -> [ACL] { acls[aclID(of: id)] }
 
+    func examinedACL(of id: NodeID) -> ExaminedACL { acls.examined(aclID(of: id)) }
+
+    mutating func examine(_ list: [ACL]) -> ExaminedACL { aclExaminer.examine(list, besides: acls) }
+
     package func data(of id: NodeID) -> [UInt8]? { nodes[id].dataBytes }
 
     /// Writes the data as a jute buffer, preserving null, followed by the `Stat`.
@@ -201,6 +206,7 @@ package struct DataTree: ~Copyable, Sendable {
             else { return false }
             parent = found
         }
+        let acl = examine(acl)
         insertNode(
             path: path, hash: hasher.hash(path), parent: parent,
             parentLength: path.parentLength ?? 0, data: data?.raw, acl: acl, stat: stat)

@@ -1,9 +1,12 @@
 import AviaryWire
 
-/// Builds the paths of many nodes in turn. A sibling of the last node costs no allocation and no
-/// walk to the root.
+/// Builds the paths of many nodes in turn, without allocating for each. A sibling of the last node
+/// costs no walk to the root.
 struct PathCursor {
     private var buffer = PathBuffer()
+    /// Reused by each walk to the root.
+    private var ancestors: [NodeID] = []
+    private static let slash = [UInt8(ascii: "/")]
     private(set) var parent = NodeID.none
     /// The length of the parent's path; 0 if the parent is the root.
     private(set) var parentLength = 0
@@ -18,16 +21,29 @@ struct PathCursor {
     mutating func move(to id: NodeID, in tree: borrowing DataTree) -> Bool {
         let next = tree.nodes[id].parent
         let isNewParent = next != parent
-        if isNewParent {
-            parent = next
-            let above = next == .root || next == .none ? [] : tree.path(of: next).bytes
-            let prefix = above + [UInt8(ascii: "/")]
-            parentLength = above.count
-            buffer.replace(from: 0, with: prefix.raw)
-        }
+        if isNewParent { move(below: next, in: tree) }
         // Read only this field: doing more inside `read` would copy the whole node.
         let node = tree.nodes[id]
         buffer.replace(from: parentLength + 1, with: node.name)
         return isNewParent && next != .none
+    }
+
+    private mutating func move(below next: NodeID, in tree: borrowing DataTree) {
+        parent = next
+        var above = next
+        while above != .root && above != .none {
+            ancestors.append(above)
+            above = tree.nodes[above].parent
+        }
+
+        let slash = Self.slash
+        parentLength = 0
+        buffer.replace(from: 0, with: slash.raw)
+        while let id = ancestors.popLast() {
+            let node = tree.nodes[id]
+            buffer.replace(from: parentLength + 1, with: node.name)
+            parentLength += 1 + node.nameLength
+            buffer.replace(from: parentLength, with: slash.raw)
+        }
     }
 }

@@ -124,7 +124,8 @@ package struct TreeLoader: Sendable {
         if acl == previousACL.list {
             tree.acls.useAgain(previousACL.id)
         } else {
-            previousACL = (list: acl, id: tree.acls.use(acl))
+            let examined = tree.examine(acl)
+            previousACL = (list: acl, id: tree.acls.use(examined))
         }
         return previousACL.id
     }

@@ -15,4 +15,6 @@ extension TreeSnapshot {
     package func stat(of id: NodeID) -> Stat { nodes[id].clientStat(extendedTypes: extendedTypes) }
 
     package func acl(of id: NodeID) -> [ACL] { acls[nodes[id].acl] }
+
+    package func examinedACL(of id: NodeID) -> ExaminedACL { acls.examined(nodes[id].acl) }
 }

@@ -5,7 +5,7 @@ package struct Reader: Sendable {
     fileprivate let access: AccessControl
     fileprivate let identities: [Identity]
 
-    package func mayRead(_ list: [ACL]) -> Bool { access.permits(list, .read, identities) }
+    package func mayRead(_ acl: ExaminedACL) -> Bool { access.permits(acl, .read, identities) }
 
     package func belongs(to audience: Audience) -> Bool {
         audience.acls?.allSatisfy(mayRead) ?? false
@@ -13,7 +13,7 @@ package struct Reader: Sendable {
 
     /// The ACL as `getACL` returns it to this reader: password hashes are masked unless the reader
     /// has the admin permission.
-    package func masked(_ list: [ACL]) -> [ACL] { access.masked(list, for: identities) }
+    package func masked(_ acl: ExaminedACL) -> [ACL] { access.masked(acl, for: identities) }
 
     /// Whether this reader could find a path by browsing: the reader may list every ancestor, and
     /// may read the node if it exists.
@@ -23,7 +23,7 @@ package struct Reader: Sendable {
             guard let id = end == 0 ? .root : tree.find(bytes.raw.extracting(0..<end)) else {
                 break
             }
-            guard mayRead(tree.acl(of: id)) else { return false }
+            guard mayRead(tree.examinedACL(of: id)) else { return false }
         }
         return true
     }
@@ -38,13 +38,15 @@ package struct Reader: Sendable {
             guard let id = end == 0 ? .root : tree.find(path.raw.extracting(0..<end)) else {
                 return path[..<end]
             }
-            guard mayRead(tree.acl(of: id)) else { break }
+            guard mayRead(tree.examinedACL(of: id)) else { break }
             shown = max(1, end)
         }
         return path.prefix(shown)
     }
 
-    func check(_ list: [ACL]) throws(ZooKeeperError) { try access.check(list, .read, identities) }
+    func check(_ acl: ExaminedACL) throws(ZooKeeperError) {
+        try access.check(acl, .read, identities)
+    }
 }
 
 extension ServerCore {

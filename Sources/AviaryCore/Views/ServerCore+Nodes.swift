@@ -10,7 +10,7 @@ extension ServerCore {
         let owner = stat.ephemeralOwner
         return NodeView(
             data: tree.data(of: id), stat: stat,
-            acl: database.access.masked(tree.acl(of: id), for: identities),
+            acl: database.access.masked(tree.examinedACL(of: id), for: identities),
             owner: owner == 0
                 ? nil : connections.all.first { $0.session.rawValue == owner }?.remote,
             watchers: watches.watchers(of: path.bytes.raw).filter { connections[$0].exists }.map {
@@ -41,7 +41,7 @@ extension ServerCore {
     private func readable(_ path: Path, for identities: [Identity]) throws(ZooKeeperError) -> NodeID
     {
         guard let id = tree.find(path) else { throw .noNode }
-        try database.access.check(tree.acl(of: id), .read, identities)
+        try database.access.check(tree.examinedACL(of: id), .read, identities)
         return id
     }
 }

@@ -19,7 +19,7 @@ package struct TreeBranch: Sendable {
             next += 1
             let children = tree.childNames(of: id)
             if children.isEmpty { continue }
-            try reader.check(tree.acl(of: id))
+            try reader.check(tree.examinedACL(of: id))
             found += children.map { (path: path.child($0.name.bytes), id: $0.id) }
             if found.count > limit + 1 { return nil }
         }
@@ -41,7 +41,7 @@ package struct TreeBranch: Sendable {
         var unreadable = 0
         while true {
             var step = Step.skipChildren
-            if reader.mayRead(tree.acl(of: id)) {
+            if reader.mayRead(tree.examinedACL(of: id)) {
                 step = visit(bytes.isEmpty ? .root : Path(bytes), tree.node(id))
             } else {
                 unreadable += 1

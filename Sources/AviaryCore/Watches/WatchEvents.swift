@@ -8,7 +8,7 @@ struct WatchEvents: Sendable {
         let type: WatchEventType
         fileprivate let path: Range<Int>
         /// The node's ACL. A watcher is notified only if it may read the node.
-        let acl: [ACL]
+        let acl: ExaminedACL
     }
 
     /// Whether to record events. False if there are no watches and the console needs no events.
@@ -17,7 +17,7 @@ struct WatchEvents: Sendable {
     private var paths: [UInt8] = []
 
     mutating func add(
-        _ type: WatchEventType, at path: RawSpan, acl: @autoclosure () -> [ACL]
+        _ type: WatchEventType, at path: RawSpan, acl: @autoclosure () -> ExaminedACL
     ) {
         if !areWanted { return }
         let start = paths.count
@@ -28,7 +28,7 @@ struct WatchEvents: Sendable {
     /// - Parameter parentLength: see `RawSpan.parentLength`.
     mutating func add(
         _ type: WatchEventType, atParentOf path: RawSpan, parentLength: Int,
-        acl: @autoclosure () -> [ACL]
+        acl: @autoclosure () -> ExaminedACL
     ) {
         add(type, at: path.extracting(first: max(parentLength, 1)), acl: acl())
     }

@@ -60,7 +60,7 @@ package struct CreateRequest: WireRecord, Hashable {
     private init(_ body: borrowing CreateBody) {
         path = Path(repairing: body.path)
         data = [UInt8](copying: body.data)
-        acl = body.acl
+        acl = body.acl.list
         flags = body.flags
         ttlMilliseconds = body.ttlMilliseconds
     }

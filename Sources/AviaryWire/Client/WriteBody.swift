@@ -3,7 +3,7 @@ package struct CreateBody: ~Escapable {
     package let path: RawSpan
     /// Nil for null data.
     package let data: RawSpan?
-    package let acl: [ACL]?
+    package let acl: EncodedACL
     package let flags: Int32
     /// The time to live, which only createTTL has.
     package let ttlMilliseconds: Int64?
@@ -12,7 +12,7 @@ package struct CreateBody: ~Escapable {
     package init(_ code: OpCode, from reader: inout JuteReader) throws(WireError) {
         let path = try reader.readPresentRange()
         let data = try reader.readRange()
-        let acl = try ACL.readList(from: &reader)
+        let acl = try EncodedACL(from: &reader)
         let flags = try reader.readInt()
         let ttl = code == .createTTL ? try reader.readLong() : nil
         self.path = reader.span(path)

@@ -117,14 +117,16 @@ package struct CreateRecord: ~Escapable {
         self.ttlMilliseconds = ttlMilliseconds
     }
 
-    /// - Parameter likelyACL: see `ACL.readList`.
+    /// - Parameter decodeACL: gives the entries of a list other than the open one.
     @_lifetime(copy reader)
     package init(
-        _ type: OpCode, from reader: inout JuteReader, likelyACL: @autoclosure () -> [ACL] = []
+        _ type: OpCode, from reader: inout JuteReader,
+        decodeACL: (borrowing EncodedACL) -> [ACL] = { $0.list ?? [] }
     ) throws(WireError) {
         let path = try reader.readPresentRange()
         let data = try reader.readRange()
-        let acl = try ACL.readList(from: &reader, likely: likelyACL()) ?? []
+        let encoded = try EncodedACL(from: &reader)
+        let acl = encoded.isOpenToAll ? ACL.openToAll : decodeACL(encoded)
         let hasFlag = Self.hasFlag(type)
         let isEphemeral = hasFlag ? try reader.readBool() : false
         // Records from before 3.4 end here; they never carry a digest.

@@ -45,15 +45,29 @@ public struct ACL: WireRecord, Hashable, Sendable {
     public static let readableByAll = [ACL(.read, "world", "anyone")]
 
     package init(from reader: inout JuteReader) throws(WireError) {
-        permissions = Permissions(rawValue: try reader.readInt())
-        // A null scheme becomes "", which matches no provider. A null id is allowed only for
-        // schemes that ignore it.
-        let scheme = try reader.readString() ?? ""
-        let id = try reader.readString()
-        guard let id = id ?? (scheme == "auth" || scheme == "" ? "" : nil) else {
+        let (permissions, scheme, id) = try Self.readFields(from: &reader)
+        self.init(
+            permissions, ByteString(repairing: [UInt8](copying: reader.span(scheme))),
+            ByteString(repairing: [UInt8](copying: reader.span(id))))
+    }
+
+    /// Reads an entry without copying its strings.
+    @inline(__always)
+    static func readFields(from reader: inout JuteReader) throws(WireError)
+        -> (permissions: Permissions, scheme: Range<Int>, id: Range<Int>)
+    {
+        let permissions = Permissions(rawValue: try reader.readInt())
+
+        // A null scheme becomes "", which matches no provider.
+        let scheme = try reader.readRange() ?? 0..<0
+        if let id = try reader.readRange() { return (permissions, scheme, id) }
+
+        // A null id is allowed only for schemes that ignore it.
+        let auth = creatorOnly[0].identity.scheme.bytes
+        guard scheme.isEmpty || reader.span(scheme).isEqual(to: auth.raw) else {
             throw .unexpectedNull
         }
-        identity = Identity(scheme: scheme, id: id)
+        return (permissions, scheme, 0..<0)
     }
 
     package func write(to buffer: inout ByteBuffer) {
@@ -71,21 +85,11 @@ public struct ACL: WireRecord, Hashable, Sendable {
     }
 
     /// Reads an ACL list; nil if the list is null.
-    ///
-    /// - Parameter likely: a list that is returned instead of a copy, if it is the one that is read.
-    package static func readList(
-        from reader: inout JuteReader, likely: @autoclosure () -> [ACL] = []
-    ) throws(WireError) -> [ACL]? {
+    package static func readList(from reader: inout JuteReader) throws(WireError) -> [ACL]? {
         // Fast path: nearly every node has this ACL, so share one array.
         if startsWithOpenToAll(reader) {
             try reader.skip(openToAllBytes.count)
             return openToAll
-        }
-
-        let likely = likely()
-        if let end = end(of: likely, in: reader) {
-            try reader.skip(end - reader.position)
-            return likely
         }
 
         guard let count = try reader.readCount(elementSize: minimumByteCount) else { return nil }
@@ -118,32 +122,13 @@ public struct ACL: WireRecord, Hashable, Sendable {
     }
 
     /// `openToAll`, encoded.
-    private static let openToAllBytes: [UInt8] = {
+    static let openToAllBytes: [UInt8] = {
         var buffer = ByteBuffer()
         buffer.writeVector(openToAll) { $1.write(to: &$0) }
         return Array(buffer.readableBytesView)
     }()
 
-    /// The position after `list`; nil unless the reader continues with it.
-    private static func end(of list: [ACL], in source: JuteReader) -> Int? {
-        var reader = source
-        guard (try? reader.readInt()) == Int32(list.count) else { return nil }
-        for entry in list {
-            guard (try? reader.readInt()) == entry.permissions.rawValue,
-                skip(entry.identity.scheme.bytes, in: &reader),
-                skip(entry.identity.id.bytes, in: &reader)
-            else { return nil }
-        }
-        return reader.position
-    }
-
-    /// Skips a string, and returns whether it was `expected`.
-    private static func skip(_ expected: [UInt8], in reader: inout JuteReader) -> Bool {
-        guard let range = try? reader.readPresentRange() else { return false }
-        return reader.span(range).isEqual(to: expected.raw)
-    }
-
-    private static func startsWithOpenToAll(_ reader: borrowing JuteReader) -> Bool {
+    static func startsWithOpenToAll(_ reader: borrowing JuteReader) -> Bool {
         let expected = openToAllBytes
         guard reader.remaining >= expected.count else { return false }
         let found = reader.span(reader.position..<reader.position + expected.count)
