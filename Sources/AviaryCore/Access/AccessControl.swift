@@ -50,8 +50,9 @@ struct AccessControl: Sendable {
 
     private func grants(_ acl: ExaminedACL, _ needed: Permissions, to own: Identity) -> Bool {
         guard own.isAddress else {
+            guard let login = Login(own, schemes, sasl) else { return false }
             return acl.list.contains { entry in
-                !entry.permissions.isDisjoint(with: needed) && names(entry.identity, own)
+                login.isNamed(by: entry.identity) && !entry.permissions.isDisjoint(with: needed)
             }
         }
         guard !acl.addressRules.isEmpty, let address = IPAddress(own.id.bytes.raw) else {
@@ -65,17 +66,8 @@ struct AccessControl: Sendable {
     /// Whether the identity of a tenant, which is written like that of an ACL entry, matches a client.
     func matches(_ wanted: Identity, _ identities: [Identity]) -> Bool {
         if wanted.isAddress { return IPRange(wanted.id)?.contains(anyOf: identities) == true }
-        return wanted == ACL.openToAll[0].identity || identities.contains { names(wanted, $0) }
-    }
-
-    /// Whether an entry's identity stands for one that a client has by logging in.
-    private func names(_ wanted: Identity, _ own: Identity) -> Bool {
-        guard wanted.scheme.isEqual(to: own.scheme) else { return false }
-        if own.scheme.isEqual(to: Scheme.sasl) {
-            return schemes.contains(.sasl) && sasl.matches(wanted.id, user: own.id)
-        }
-        guard wanted.id.isEqual(to: own.id) else { return false }
-        return own.scheme == Scheme.x509 || own.scheme == Scheme.digest && schemes.contains(.digest)
+        return wanted == ACL.openToAll[0].identity
+            || identities.contains { Login($0, schemes, sasl)?.isNamed(by: wanted) == true }
     }
 
     /// The ACL with its digest hashes masked, or unchanged if the caller has the admin permission.
@@ -137,6 +129,33 @@ struct AccessControl: Sendable {
         let parts = id.bytes.split(
             separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
         return parts.lastIndex { !$0.isEmpty } == 1
+    }
+}
+
+/// An identity that a client has by logging in, ready to be compared with the entries of an ACL.
+private struct Login {
+    private let identity: Identity
+    private var matchesEveryID = false
+    /// An id that stands for every user of the scheme.
+    private var wildcard: ByteString?
+
+    /// Nil if no entry can name the identity. A certificate's subject counts even where new ACLs may not
+    /// name it.
+    @inline(__always)
+    init?(_ identity: Identity, _ schemes: AccessControl.Schemes, _ sasl: SASLPolicy) {
+        let scheme = AccessControl.Schemes(named: identity.scheme)
+        guard !scheme.isDisjoint(with: schemes.union(.x509)) else { return nil }
+        self.identity = identity
+        if scheme == .sasl {
+            matchesEveryID = identity.id.isEqual(to: SASLPolicy.matchesEveryEntry)
+            wildcard = sasl.anyUser
+        }
+    }
+
+    @inline(__always)
+    func isNamed(by wanted: Identity) -> Bool {
+        (wanted.id.isEqual(to: identity.id) || matchesEveryID || wanted.id == wildcard)
+            && wanted.scheme.isEqual(to: identity.scheme)
     }
 }
 

@@ -60,13 +60,8 @@ package struct SASLPolicy: Sendable {
         return superUsers.contains(user) ? [identity, .superUser] : [identity]
     }
 
-    /// Whether an ACL entry's id matches a user.
-    func matches(_ wanted: ByteString, user: ByteString) -> Bool {
-        user.isEqual(to: wanted) || user == Self.matchesEveryEntry
-            || wanted == anyUser
-    }
-
-    private static let matchesEveryEntry: ByteString = "super"
+    /// As in Apache, every `sasl` entry matches the user of this name.
+    static let matchesEveryEntry: ByteString = "super"
 
     /// Whether an id is a user name or a Kerberos principal: `user`, `service/host@REALM`.
     ///

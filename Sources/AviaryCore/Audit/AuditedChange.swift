@@ -62,8 +62,8 @@ struct AuditedChange: Sendable {
             let body = try SetDataRecord(from: &reader)
             return Self(.setData, [UInt8](copying: body.path))
         case .setACL:
-            let body = try SetACLRecord(from: &reader)
-            return Self(.setACL(body.acl ?? []), [UInt8](copying: body.path))
+            let body = try SetACLBody(from: &reader)
+            return Self(.setACL(body.acl.list ?? []), [UInt8](copying: body.path))
         case .multi:
             var body = MultiBody(reader)
             while let part = try body.next(), part != .multi {

@@ -102,14 +102,12 @@ extension WritePreparer {
     }
 
     mutating func prepareSetACL(
-        _ request: borrowing SetACLRecord, for requester: Requester, in tree: borrowing DataTree,
+        _ request: borrowing SetACLBody, for requester: Requester, in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         guard request.path.isValidPath else { throw .badArguments }
         let path = request.path.withoutRootSlash
-        try access.checkEntryCount(request.acl?.count)
-        let requested = aclExaminer.examine(request.acl ?? [], besides: tree.acls)
-        let acl = try storedACL(requested, for: requester, in: tree)
+        let acl = try storedACL(request.acl, for: requester, in: tree)
         let hash = tree.hasher.hash(path)
         guard let before = state(of: path, hash: hash, in: tree) else { throw .noNode }
         if ReservedPath.coversSettings(path) {

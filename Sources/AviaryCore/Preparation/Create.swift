@@ -11,12 +11,7 @@ extension WritePreparer {
         guard let parentLength = request.path.parentLength, !request.path.containsNull else {
             throw .badArguments
         }
-        var acl = ExaminedACL.openToAll
-        if !request.acl.isOpenToAll {
-            try access.checkEntryCount(request.acl.count)
-            let requested = aclExaminer.examine(request.acl, besides: tree.acls)
-            acl = try storedACL(requested, for: requester, in: tree)
-        }
+        var acl = try storedACL(request.acl, for: requester, in: tree)
 
         let parentPath = request.path.extracting(first: parentLength)
         guard let parent = lookUp(parentPath, in: tree) else { throw .noNode }

@@ -89,7 +89,7 @@ struct WritePreparer: ~Copyable, Sendable {
             guard let body = try? SetDataRecord(from: &reader) else { throw .marshallingError }
             try prepareSetData(body, for: requester, in: tree, into: &entry)
         case .setACL:
-            guard let body = try? SetACLRecord(from: &reader) else { throw .marshallingError }
+            guard let body = try? SetACLBody(from: &reader) else { throw .marshallingError }
             try prepareSetACL(body, for: requester, in: tree, into: &entry)
         case .check:
             guard let body = try? VersionRecord(from: &reader) else { throw .marshallingError }
@@ -179,8 +179,11 @@ extension WritePreparer {
 
     /// The ACL to store for a requested one.
     mutating func storedACL(
-        _ requested: ExaminedACL, for requester: Requester, in tree: borrowing DataTree
+        _ encoded: borrowing EncodedACL, for requester: Requester, in tree: borrowing DataTree
     ) throws(ZooKeeperError) -> ExaminedACL {
+        if encoded.isOpenToAll { return .openToAll }
+        try access.checkEntryCount(encoded.count)
+        let requested = aclExaminer.examine(encoded, besides: tree.acls)
         guard let list = try access.replacement(of: requested, for: requester.identities) else {
             return requested
         }

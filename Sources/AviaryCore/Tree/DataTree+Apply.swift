@@ -125,7 +125,11 @@ extension DataTree {
         case .check:
             _ = try VersionRecord(from: &reader)
             return .done
-        case .notification, .exists, .getData, .getACL, .setACL, .getChildren, .sync, .ping,
+        case .setACL:
+            let record = try SetACLBody(from: &reader)
+            let acl = aclExaminer.examine(record.acl, besides: acls)
+            return applySetACL(record.path, acl, record.version)
+        case .notification, .exists, .getData, .getACL, .getChildren, .sync, .ping,
             .getChildren2, .multi, .reconfig, .checkWatches, .removeWatches, .multiRead, .auth,
             .setWatches, .sasl, .getEphemerals, .getAllChildrenNumber, .setWatches2, .addWatch,
             .whoAmI, .createSession, .closeSession, .error, .filteredList, .checkNotExists,
@@ -145,7 +149,9 @@ extension DataTree {
         case .setData(let path, let data, let version):
             let record = SetDataRecord(path: path.bytes.raw, data: data?.raw, version: version)
             return applySetData(header, record, firing: &events)
-        case .setACL(let path, let acl, let version): return applySetACL(path, acl, version)
+        case .setACL(let path, let acl, let version):
+            let acl = examine(acl)
+            return applySetACL(path.bytes.raw, acl, version)
         case .check: return .done
         case .createSession(let timeout):
             sessions[header.session] = timeout
@@ -289,10 +295,9 @@ extension DataTree {
     }
 
     private mutating func applySetACL(
-        _ path: Path, _ acl: [ACL], _ version: Int32
+        _ path: RawSpan, _ acl: ExaminedACL, _ version: Int32
     ) -> OperationResult {
         guard let id = find(path) else { return .noNode }
-        let acl = examine(acl)
         setACL(of: id, acl)
         updateStat(of: id) { $0.aversion = version }
         return .changed(stat(of: id))

@@ -134,9 +134,9 @@ package struct SetACLRequest: WireRecord, Hashable {
     }
 
     package init(from reader: inout JuteReader) throws(WireError) {
-        let record = try SetACLRecord(from: &reader)
+        let record = try SetACLBody(from: &reader)
         path = Path(repairing: record.path)
-        acl = record.acl
+        acl = record.acl.list
         version = record.version
     }
 

@@ -92,7 +92,7 @@ package struct WriteBody: ~Escapable {
             _ = try CreateBody(code, from: &probe)
         case .delete: _ = try VersionRecord(from: &probe)
         case .setData: _ = try SetDataRecord(from: &probe)
-        case .setACL: _ = try SetACLRecord(from: &probe)
+        case .setACL: _ = try SetACLBody(from: &probe)
         case .reconfig: _ = try ReconfigRequest(from: &probe)
         case .checkNotExists, .createIfNotExists, .removeRecursive, .checkStat, .tryRemove:
             usesExtensions = true

@@ -61,34 +61,41 @@ package struct VersionRecord: ~Escapable {
     }
 }
 
-/// A setACL with a borrowed path: the request body or the log record.
-package struct SetACLRecord: ~Escapable {
+/// A setACL, borrowed from its buffer. The request body and the log record have the same layout.
+package struct SetACLBody: ~Escapable {
     package let path: RawSpan
-    package let acl: [ACL]?
+    package let acl: EncodedACL
     package let version: Int32
-
-    @_lifetime(copy path)
-    package init(path: RawSpan, acl: [ACL]?, version: Int32) {
-        self.path = path
-        self.acl = acl
-        self.version = version
-    }
 
     @_lifetime(copy reader)
     package init(from reader: inout JuteReader) throws(WireError) {
         let path = try reader.readPresentRange()
-        let acl = try ACL.readList(from: &reader)
+        let acl = try EncodedACL(from: &reader)
         let version = try reader.readInt()
         self.path = reader.span(path)
         self.acl = acl
         self.version = version
     }
+}
 
-    package var byteCount: Int { 8 + path.byteCount + ACL.byteCount(ofList: acl ?? []) }
+/// The log record of a setACL that is to be written.
+package struct SetACLRecord: ~Escapable {
+    private let path: RawSpan
+    private let acl: [ACL]
+    private let version: Int32
+
+    @_lifetime(copy path)
+    package init(path: RawSpan, acl: [ACL], version: Int32) {
+        self.path = path
+        self.acl = acl
+        self.version = version
+    }
+
+    package var byteCount: Int { 8 + path.byteCount + ACL.byteCount(ofList: acl) }
 
     package func write(to fields: inout JuteFields) {
         fields.write(path)
-        ACL.writeList(acl ?? [], to: &fields)
+        ACL.writeList(acl, to: &fields)
         fields.write(version)
     }
 }

@@ -147,9 +147,9 @@ extension Txn {
                 path: Path(repairing: record.path),
                 data: [UInt8](copying: record.data), version: record.version)
         case .setACL:
-            let record = try SetACLRecord(from: &reader)
+            let record = try SetACLBody(from: &reader)
             self = .setACL(
-                path: Path(repairing: record.path), acl: record.acl ?? [],
+                path: Path(repairing: record.path), acl: record.acl.list ?? [],
                 version: record.version)
         case .check:
             let record = try VersionRecord(from: &reader)
