@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryCore
 import AviaryWire
 import Synchronization
 
@@ -32,7 +33,10 @@ struct BenchNodes: Sendable {
             }
         }
         self.root = root
-        data = (0..<plan.size).map { _ in .random(in: 0...255, using: &random) }
+
+        // The system's generator would make a system call for each byte.
+        var bytes = SeededRandom(seed: random.next())
+        data = (0..<plan.size).map { _ in UInt8(truncatingIfNeeded: bytes.next()) }
         let count = plan.workload == .watch ? 1 : plan.workload.needsNodes ? plan.nodes : 0
         // Every workload picks a random node from this list, even if it does not use the node, so
         // the list must not be empty.
