@@ -141,7 +141,7 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
         let changes = try await restore.plan(zk)
         let counters = skipCounters ? nil : try await restore.planCounters(after: changes, zk)
         let writes = try await restore.checkByDryRun(changes, counters, zk)
-        let created = changes.filter { $0.action == .create }.map(\.node)
+        let created = changes.compactMap { $0.action == .create ? $0.node : nil }
         let versions =
             skipCounters ? DataVersions() : try await DataVersions(of: created, writes, zk)
         for note in (counters?.notes ?? []) + versions.notes + changes.compactMap(\.versionWarning)

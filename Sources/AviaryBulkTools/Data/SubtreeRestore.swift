@@ -116,6 +116,7 @@ struct SubtreeRestore: Sendable {
             })
 
         var changes: [Change] = []
+        changes.reserveCapacity(acls.count { $0 == nil })
         var next = 0
         func addMissing(before end: Int) {
             for node in nodes[next..<end] {
@@ -177,14 +178,14 @@ struct SubtreeRestore: Sendable {
                 isContainer: node.stat.owner.isContainer)
         }
         return try await counters.plan(
-            afterCreating: changes.filter { $0.action == .create }.map(\.node.path), zk)
+            afterCreating: changes.compactMap { $0.action == .create ? $0.node.path : nil }, zk)
     }
 
     /// - Throws: `WriteDryRun.Refusal` if the servers would refuse one of the changes.
     func checkByDryRun(_ changes: [Change], _ counters: ChildCounters.Plan?, _ zk: ZooKeeper)
         async throws -> WriteDryRun
     {
-        var dryRun = WriteDryRun()
+        var dryRun = WriteDryRun(creationCount: changes.count { $0.action == .create })
         for change in changes {
             let (node, byteCount) = (change.node, change.node.data?.count ?? 0)
             switch change.action {

@@ -3,7 +3,7 @@ package import AviaryClient
 /// Creates and overwrites nodes in multis, and stops at a refusal.
 ///
 /// A multi that overwrites is the only request in flight, so no node after a refused one loses its data. No multi can set an ACL, so
-/// ACLs follow the multi with their nodes' data.
+/// the ACLs follow their nodes' data, many at a time.
 package struct SubtreeWriter {
     struct Write {
         enum Kind {
@@ -52,6 +52,8 @@ package struct SubtreeWriter {
     private var batch: [Write] = []
     /// The batch's creations that need their parent's new ACL first: it may permit them, and they may inherit it.
     private var deferred: [Write] = []
+    /// The ACLs of the nodes whose data is written.
+    private var dueACLs: [(path: Path, acl: [ACL], version: Int32?)] = []
     /// The nodes whose new children are deferred.
     private var unfinished: Set<Path> = []
     private var batchBytes = 0
@@ -89,31 +91,30 @@ package struct SubtreeWriter {
     mutating func finish() async throws(Failure) {
         try await flush()
         await settle()
+        await setACLs()
         try checkFailure()
     }
 
     private mutating func flush() async throws(Failure) {
         let (writes, later, byteCount) = (batch, deferred, batchBytes)
-        (batch, deferred, unfinished, batchBytes) = ([], [], [], 0)
+        (batch, deferred, batchBytes) = ([], [], 0)
 
-        let canOverlap = !writes.contains { $0.isOverwrite }
+        let canOverlap = later.isEmpty && !writes.contains { $0.isOverwrite }
         if !canOverlap || window.isFull || nodesInFlight + writes.count > Self.maximumNodes {
             await settle()
         }
-        try checkFailure()
-        if writes.isEmpty { return }
-
-        if canOverlap {
+        if !canOverlap {
+            await write(writes)
+        } else if failure == nil, !writes.isEmpty {
             submit(writes, byteCount: byteCount)
             nodesInFlight += writes.count
-            return
         }
 
         // Each node whose data is written gets its ACL, also after a refusal.
-        let before = counts.overwritten
-        await write(writes)
-        await setACLs(of: writes.filter(\.isOverwrite).prefix(counts.overwritten - before))
-        await write(later)
+        if failure != nil || !later.isEmpty || dueACLs.count >= Self.maximumNodes {
+            await setACLs()
+            await write(later)
+        }
         try checkFailure()
     }
 
@@ -157,9 +158,7 @@ package struct SubtreeWriter {
                     failed.append((writes, error))
                     if error.outcome == .unknown { counts.unknown += writes.count }
                 } else {
-                    let overwritten = writes.count { $0.isOverwrite }
-                    counts.overwritten += overwritten
-                    counts.created += writes.count - overwritten
+                    for write in writes { noteWritten(write) }
                 }
             }
         }
@@ -179,18 +178,25 @@ package struct SubtreeWriter {
         }
     }
 
-    private mutating func setACLs(of writes: ArraySlice<Write>) async {
+    private mutating func noteWritten(_ write: Write) {
+        switch write.kind {
+        case .create: counts.created += 1
+        case .overwrite(let acl, let expected):
+            counts.overwritten += 1
+            if let acl { dueACLs.append((write.path, acl, expected?.aversion)) }
+        }
+    }
+
+    private mutating func setACLs() async {
         var errors: [ClientError] = []
         await zk.forEach(
-            writes,
-            request: { write in
-                guard case .overwrite(let acl?, let expected) = write.kind else { return nil }
-                return Request.setACL(write.path, acl, version: expected?.aversion)
-            },
-            receive: { (_, outcome: Result<Stat, ClientError>) in
+            dueACLs, byteCount: { WriteDryRun.byteCount(of: $0.acl) },
+            request: { Request.setACL($0.path, $0.acl, version: $0.version) },
+            receive: { _, outcome in
                 if case .failure(let error) = outcome { errors.append(error) }
             })
 
+        (dueACLs, unfinished) = ([], [])
         counts.withoutACL += errors.count
         failure = failure ?? errors.first
     }

@@ -13,12 +13,6 @@ struct WriteDryRun: Sendable {
         let mode: CreateMode
         let ttl: Duration?
 
-        init(acl: [ACL], mode: CreateMode, ttl: Duration?) {
-            self.acl = acl
-            self.mode = mode
-            self.ttl = ttl
-        }
-
         func creation(of path: Path, _ data: [UInt8]?) -> Request<CreatedNode> {
             .create(path, data, acl: acl, mode: mode, ttl: ttl)
         }
@@ -72,7 +66,9 @@ struct WriteDryRun: Sendable {
     private var overwrites: [(path: Path, acl: [ACL]?)] = []
     private var largest: (path: Path, byteCount: Int)?
 
-    init() {}
+    init(creationCount: Int) {
+        created.reserveCapacity(creationCount)
+    }
 
     /// Adds a node that does not exist. Parents come before their children.
     mutating func create(_ path: Path, _ attributes: Attributes, dataByteCount: Int) {

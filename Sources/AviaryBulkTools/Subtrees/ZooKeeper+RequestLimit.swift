@@ -26,9 +26,9 @@ extension ZooKeeper {
     func acceptsRequest(byteCount: Int) async throws(ClientError) -> Bool {
         // The header, the path's length, its slash and the watch flag.
         let overhead = 14
-        let name = String(repeating: "x", count: max(1, byteCount - overhead))
+        let name = [UInt8](repeating: UInt8(ascii: "x"), count: max(1, byteCount - overhead))
         do {
-            _ = try await submit(.exists(Path.root / name)).value
+            _ = try await submit(.exists(Path.root.child(name))).value
             return true
         } catch {
             guard error.code == .connectionLost else { throw error }

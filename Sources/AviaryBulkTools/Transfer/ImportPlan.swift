@@ -229,7 +229,7 @@ package struct ImportPlan {
     }
 
     private var dryRun: WriteDryRun {
-        var dryRun = WriteDryRun()
+        var dryRun = WriteDryRun(creationCount: entries.count { !$0.exists })
         for entry in entries {
             let (target, byteCount) = (entry.target, entry.dataByteCount)
             if entry.exists {
@@ -269,14 +269,13 @@ package struct ImportPlan {
 
         try file.rewind()
         for (index, entry) in entries.enumerated() {
-            guard let line = try file.next(), line.hash == entry.lineHash else {
+            let data: [UInt8]?
+            do {
+                data = try nextData(for: entry)
+            } catch let problem {
                 do { try await writer.finish() } catch { throw .write(error) }
-                throw file.error(
-                    at: entry.lineNumber,
-                    "the file has changed during the import, which stopped before this line")
+                throw problem
             }
-            let data =
-                entry.data == nil && entry.dataByteCount > 0 ? try decode(line).data : entry.data
             do { try await writer.add(write(of: entry, data)) } catch { throw .write(error) }
             progress.show("importing: \(Words.count(entries.count - index, "node")) left")
         }
@@ -284,6 +283,15 @@ package struct ImportPlan {
         progress.finish()
 
         do { try await counters?.apply(client) } catch { throw .counters(error) }
+    }
+
+    private func nextData(for entry: Entry) throws(Failure) -> [UInt8]? {
+        guard let line = try file.next(), line.hash == entry.lineHash else {
+            throw file.error(
+                at: entry.lineNumber,
+                "the file has changed during the import, which stopped before this line")
+        }
+        return entry.data == nil && entry.dataByteCount > 0 ? try decode(line).data : entry.data
     }
 
     private func write(of entry: Entry, _ data: [UInt8]?) -> SubtreeWriter.Write {

@@ -1,6 +1,7 @@
 """The commands that visit every node of a subtree: their round trips, their large values, and how they stop."""
 import json
 import random
+import subprocess
 
 import harness
 from harness import bulk, operations, rawclient
@@ -34,7 +35,8 @@ class SubtreeCase(ToolCase):
         return relay
 
     def shell(self, *words, hosts=None):
-        return self.run_tool('shell', '-q', '--server', hosts or self.server.hosts, *words)
+        command = [harness.BIN / 'aviary', 'shell', '-q', '--server', hosts or self.server.hosts, *words]
+        return subprocess.run(command, text=True, capture_output=True, timeout=60, cwd=self.folder)
 
     def write(self, lines):
         (self.folder / 'nodes').write_text(''.join(json.dumps({'format': 2, **line}) + '\n' for line in lines))
