@@ -46,7 +46,7 @@ struct ACLChanges {
                         .inherited, path,
                         "\(path.shown) inherited the ACL \(Words.acl(live.withoutHashes)), instead of \(Words.acl(acl.withoutHashes))"
                     )
-                } else if path.parent.flatMap({ kinds[$0] }) == .opened,
+                } else if !kinds.isEmpty, path.parent.flatMap({ kinds[$0] }) == .opened,
                     !acl.worldPermissions.isEmpty
                 {
                     add(.opened, path, opened)

@@ -7,11 +7,19 @@ import AviaryWire
 
 /// Compares a recovered subtree with a live ensemble, and writes the difference as a client.
 struct SubtreeRestore: Sendable {
-    struct Node: Sendable {
+    /// A class, like `Change`, because every pass over the nodes would otherwise copy them.
+    final class Node: Sendable {
         let path: Path
         let data: [UInt8]?
         let acl: [ACL]
         let stat: StatPersisted
+
+        fileprivate init(path: Path, data: [UInt8]?, acl: [ACL], stat: StatPersisted) {
+            self.path = path
+            self.data = data
+            self.acl = acl
+            self.stat = stat
+        }
 
         var attributes: WriteDryRun.Attributes {
             let ttl = stat.owner.ttlMilliseconds.map { Duration.milliseconds($0) }
@@ -35,15 +43,26 @@ struct SubtreeRestore: Sendable {
         }
     }
 
-    struct Change: Sendable {
+    final class Change: Sendable {
         let node: Node
         let action: Action
         /// The live node when it was compared; nil if there was none.
         fileprivate let live: Stat?
         /// The live node's ACL; empty if there was none.
-        var liveACL: [ACL] = []
+        let liveACL: [ACL]
         /// The live node differs only in that it was created with another ACL than the default.
-        var looksInherited = false
+        let looksInherited: Bool
+
+        fileprivate init(
+            node: Node, action: Action, live: Stat?, liveACL: [ACL] = [],
+            looksInherited: Bool = false
+        ) {
+            self.node = node
+            self.action = action
+            self.live = live
+            self.liveACL = liveACL
+            self.looksInherited = looksInherited
+        }
 
         /// Nil unless the node exists, and will have a lower version than it had.
         var versionWarning: String? {
@@ -116,7 +135,6 @@ struct SubtreeRestore: Sendable {
             })
 
         var changes: [Change] = []
-        changes.reserveCapacity(acls.count { $0 == nil })
         var next = 0
         func addMissing(before end: Int) {
             for node in nodes[next..<end] {

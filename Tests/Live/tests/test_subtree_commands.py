@@ -66,7 +66,8 @@ class RoundTrips(SubtreeCase):
                 {'path': f'/p{number}', 'data': 'a', 'acl': own_acl(number + shift), 'createdChildren': 3},
                 {'path': f'/p{number}/c{shift}', 'data': 'b'}))]
         self.load('/source', lines(0))
-        bulk.complete(self.client, (operations.set_data(f'/source/p{number}', b'c') for number in range(NODES // 2)), 100)
+        writes = (operations.set_data(f'/source/p{number}', b'c') for number in range(NODES // 2))
+        bulk.complete(self.client, writes, 100)
         self.ends(0, 'backup', self.server.configuration, 'saved')
         self.write(lines(1))
 
@@ -103,23 +104,26 @@ class Overwrites(SubtreeCase):
     def test_an_import_writes_the_nodes_before_a_refused_one_and_none_after_it(self):
         message = self.interrupted(lambda: self.set_acl('/top/n25', READ_ONLY))
         self.assertEqual([(b'changed', 1)] * 25 + [(b'old', 1)] + [(b'old', 0)] * 14, [*map(self.node, self.paths)])
-        self.assertEqual('Insufficient permission : /top/n25; nodes written before stopping: 0 created, 25 overwritten\n', message)
+        self.assertEqual(
+            'Insufficient permission : /top/n25; nodes written before stopping: 0 created, 25 overwritten\n', message)
 
     def test_a_refused_acl_is_reported_with_the_data_that_was_written(self):
         message = self.interrupted(lambda: self.set_acl('/top/n25', [(3, 'world', 'anyone')]))
         written = sum(self.node(path)[0] == b'changed' for path in self.paths)
-        self.assertRegex(message, rf'^Insufficient permission : /top/n25; .* {written} overwritten \(the ACL of 1 of them')
+        self.assertRegex(message, rf'^Insufficient permission : /top/n25; .* {written} overwritten \(the ACL of 1 of')
 
     def test_a_lost_connection_fails_the_import(self):
         self.assertRegex(self.interrupted(lambda: True), 'ConnectionLoss.*0 overwritten, and possibly 40 more')
 
     def test_only_acls_that_differ_are_set(self):
-        self.load('/top', [{'path': '/n00', 'data': 'a', 'acl': OPEN}, {'path': '/n01', 'data': 'b', 'acl': own_acl(1)}], '--overwrite')
+        lines = [{'path': '/n00', 'data': 'a', 'acl': OPEN}, {'path': '/n01', 'data': 'b', 'acl': own_acl(1)}]
+        self.load('/top', lines, '--overwrite')
         self.assertEqual([(b'a', 0), (b'b', 1)], [*map(self.node, self.paths[:2])])
 
     def test_new_children_follow_the_acl_that_permits_them(self):
         self.set_acl('/top/n00', [(19, 'world', 'anyone')])
-        self.load('/top', [{'path': '/n00', 'acl': OPEN}, {'path': '/n00/a'}, {'path': '/n00/a/b', 'data': 'b'}], '--overwrite')
+        lines = [{'path': '/n00', 'acl': OPEN}, {'path': '/n00/a'}, {'path': '/n00/a/b', 'data': 'b'}]
+        self.load('/top', lines, '--overwrite')
         self.assertEqual((b'b', 0), self.node('/top/n00/a/b'))
 
     def test_setting_acls_continues_after_a_refusal(self):
@@ -135,7 +139,8 @@ class LargeValues(SubtreeCase):
     def test_values_up_to_the_limit_are_created_and_overwritten(self):
         for letter, options in ('a', ()), ('b', ('--overwrite',)):
             values = {f'/n{number}': letter * size for number, size in enumerate(self.sizes)}
-            self.load('/top', [{'path': '/'}, *({'path': path, 'data': data} for path, data in values.items())], *options)
+            lines = [{'path': path, 'data': data} for path, data in values.items()]
+            self.load('/top', [{'path': '/'}, *lines], *options)
             self.assertTrue(all(self.node('/top' + path)[0] == data.encode() for path, data in values.items()))
 
 
