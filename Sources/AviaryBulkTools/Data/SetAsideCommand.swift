@@ -19,7 +19,7 @@ struct SetAsideCommand: ParsableCommand {
             deleted: the output has the command that brings the data back.
 
             A member of an ensemble then takes over the data of the others. That is right for a \
-            member whose files are damaged, or whose data is not that of its ensemble. Do it with one \
+            member whose data is not that of its ensemble. Do it with one \
             member at a time, and only while a majority of the others serves: what they do not have \
             is lost to the ensemble. A standalone server begins with an empty tree.
 
