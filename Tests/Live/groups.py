@@ -58,7 +58,7 @@ NOT_IN_CI = """administrators.Rebinding administrators.Sites.test_image administ
     memory_shortage.Shortage.test_connections_that_* disk.FullDisk.test_room_is_made_*
     disk.FullDisk.test_nothing_goes_early_* disk.FullDisk.test_a_failed_snapshot_* site release_comparison.Sites
     client_addresses.MoveToTLS client_addresses.WithoutTLS
-    midonet_vtep isolation.Control isolation.Ensembles isolation.Inheritance isolation_tools
+    midonet_bridge midonet_vtep isolation.Control isolation.Ensembles isolation.Inheritance isolation_tools
     session_secrets.Configuration session_secrets.DifferingKeys session_secrets.Newcomers
     session_secrets.RollingRestarts crowds.Large* tenant_commands.Large tenant_commands.Variations"""
 

@@ -48,25 +48,50 @@ extension Agent {
         }
     }
 
+    /// A real machine is asked for its MAC address. A simulated one has its port's.
     func announce(_ id: Port.ID) throws(Obstacle) {
         let port: Port = try known.need(.port(id))
         guard isWorking(id), let network = port.network else { return }
-        let bridge: Bridge = try known.need(.macTable(network))
-        var brokers: [ARPBroker] = [try known.need(.arpTable(.network(network)))]
-        if let router = try known.need(.network(network), Network.self).router {
-            brokers.append(try known.need(.arpTable(.router(router))))
+        if settings.usesTAPDevices {
+            // A router has no address on the network, so it asks with a probe.
+            interfaces[id]?.link.ask(for: port.address, from: .agent, at: ARPMessage.noAddress)
+            return
         }
-        launch(.announce(id)) { [brokers] in await $0.teach(port, to: bridge, brokers) }
+
+        let bridge: Bridge = try known.need(.macTable(network))
+        let brokers = try arpTables(of: known.need(.network(network)))
+        launch(.announce(id)) {
+            try await $0.teach(port.mac, of: port.address, to: brokers, as: .announce(id)) {
+                try await bridge.learn(port.mac, on: id)
+            }
+        }
     }
 
-    private func teach(_ port: Port, to bridge: Bridge, _ brokers: [ARPBroker]) async {
-        defer { running.remove(.announce(port.id)) }
+    /// The network's own, and its router's.
+    func arpTables(of network: Network) throws(Obstacle) -> [ARPBroker] {
+        let own: ARPBroker = try known.need(.arpTable(.network(network.id)))
+        guard let router = network.router else { return [own] }
+        return [own, try known.need(.arpTable(.router(router)))]
+    }
+
+    /// Fills ARP tables, and ends the job. After a failure, the next ARP request repeats it.
+    func teach(
+        _ mac: String, of address: String, to brokers: [ARPBroker], as job: Job,
+        first prepare: @Sendable () async throws -> Void = {}
+    ) async throws {
+        defer { running.remove(job) }
         do {
-            try await bridge.learn(port.mac, on: port.id)
-            for broker in brokers { try await broker.heard(port.mac, from: port.address) }
+            try await prepare()
+            for broker in brokers { try await broker.heard(mac, from: address) }
         } catch {
-            // The next ARP request repeats it.
-            if !Task.isCancelled { report("\(host): cannot announce port \(port.id): \(error)") }
+            try await pause(after: error, storing: "the MAC address of \(address)")
         }
+    }
+
+    /// Keeps a failed job running for a while, since each of a machine's frames would start it again.
+    func pause(after error: any Error, storing entry: String) async throws {
+        try Task.checkCancellation()
+        report("\(host): cannot store \(entry): \(error)")
+        try await Task.sleep(for: .seconds(1))
     }
 }

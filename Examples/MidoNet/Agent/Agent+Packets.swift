@@ -31,10 +31,12 @@ extension Agent {
         case (.drop, let packet?):
             transmit(flow.icmp.flatMap { packet.rejection($0) }, at: key.port)
         case (.deliver, let packet?):
-            transmit(packet.translated(to: flow.received.packet), at: flow.received.port)
+            let bytes = packet.translated(to: flow.received.packet)
+            transmit(bytes, from: flow.source(of: packet), at: flow.received.port)
         case (.tunnel(let peer), let packet?):
             let bytes = packet.translated(to: flow.received.packet)
-            tunnel.send(.ip(bytes, key: flow.tunnelKey, from: tunnelAddress), to: peer)
+            let mac = flow.source(of: packet)
+            tunnel.send(.ip(bytes, source: mac, key: flow.tunnelKey, from: tunnelAddress), to: peer)
         }
     }
 
@@ -46,6 +48,7 @@ extension Agent {
             let (connection, egress, owner, peer) = try simulate(key, natPort, &findings)
             flow.action = owner == host ? .deliver : .tunnel(to: peer)
             flow.received = PortPacket(packet: connection.translation(of: key).packet, port: egress)
+            flow.isBridged = !findings.isRouted && flow.received.packet == key.packet
             learn(connection)
             for other in findings.uplinkTunnels.union([peer]) where other != tunnelAddress {
                 tunnel.send(.flowState(connection, from: tunnelAddress), to: other)
@@ -75,7 +78,7 @@ extension Agent {
         flow.tags = findings.tags
         flows.add(flow, for: key, at: .now)
         forward(key, payload, by: flow)
-        if findings.isSenderUnknown { perform(.announcement(key.port)) }
+        if findings.isSenderUnknown, payload == nil { perform(.announcement(key.port)) }
         if let stale = findings.staleNeighbour { resolve(stale, .arp(stale.address, stale.device)) }
     }
 
@@ -119,19 +122,17 @@ extension Agent {
             case .flowStateMissing(let key): flows.remove(key)
             case .tunnelKey(let key, let origin, let received):
                 tunnelKeys[key] = TunnelKey(origin: origin, received: received)
-            case .ip(let packet, let key, let peer):
+            case .ip(let packet, let source, let key, let peer):
                 if let flow = tunnelKeys[key],
                     connections[flow.origin]?.translation(of: flow.origin) == flow.received.tracked
                 {
-                    transmit(packet, at: flow.received.port)
-                } else if NetworkAddress(argument: peer) == nil {
-                    // A VXLAN header without its flag also begins with a zero.
-                    drops[.malformed, default: 0] += 1
+                    transmit(packet, from: source, at: flow.received.port)
                 } else {
                     tunnel.send(.tunnelKeyMissing(key), to: peer)
                 }
             case .tunnelKeyMissing(let key):
                 if let flow = tunnelKeys.removeValue(forKey: key) { flows.remove(flow.origin) }
+            case .flooded(let flooded): receive(flooded)
             case .broadcast(let broadcast, let network): deliver(broadcast, on: network)
             case .flood(let packet, let network):
                 report("\(host): floods a VTEP's broadcast")
@@ -157,8 +158,10 @@ extension Agent {
         }
     }
 
-    /// Forgets idle flows and connections, and frees their NAT ports.
+    /// Forgets idle MAC addresses, flows and connections, and frees their NAT ports.
     func removeExpired(at now: ContinuousClock.Instant) async {
+        ageAddresses(at: now)
+        recentFloods.removeExpired(at: now)
         flows.removeExpired(at: now)
         connections.removeExpired(at: now)
         for key in tunnelKeys.filter({ $0.value.end <= now }).keys { tunnelKeys[key] = nil }

@@ -11,6 +11,8 @@ extension Agent {
         case announcement(Port.ID)
         case arpRequest(String, Device)
         case flood(Broadcast, Network.ID)
+        case frame(EthernetFrame, BridgePort)
+        case copy(FloodedFrame, to: Port)
         case fromVTEP(VXLANDatagram)
         /// A packet for a machine behind one of a network's VTEPs.
         case toVTEP(IPv4Packet, Network.ID)
@@ -21,6 +23,8 @@ extension Agent {
         case fetch(Tag)
         case announce(Port.ID)
         case lease(PortPacket)
+        case store(MACAddress, BridgePort)
+        case answer(ARPMessage, BridgePort)
         /// Stores the MAC address of a machine behind a VTEP.
         case learn(Neighbour)
         case askVTEPs(Neighbour)
@@ -38,7 +42,7 @@ extension Agent {
 
     /// For work that established flows need, since those go on without a connection to the ensemble.
     func performOnCachedData(_ work: Work, natPort: Int? = nil) {
-        do throws(Obstacle) {
+        do {
             switch work {
             case .packet(let key, let payload): try process(key, payload, natPort: natPort)
             case .announcement(let port): try announce(port)
@@ -47,16 +51,20 @@ extension Agent {
                 for peer in try known.need(.allTunnels, Set<String>.self) {
                     tunnel.send(.broadcast(broadcast, network), to: peer)
                 }
+            case .frame(let frame, let ingress): try process(frame, from: ingress)
+            case .copy(let frame, let port): try deliver(frame, to: port)
             case .fromVTEP(let datagram): try receive(datagram)
             case .toVTEP(let packet, let network): try transmit(packet, toVTEPOn: network)
             }
         } catch {
             switch error {
-            case .unknown(let tag):
+            case Obstacle.unknown(let tag):
                 if fetch(tag) { postpone(work, until: tag) }
-            case .unresolved(let neighbour, let tag):
+            case Obstacle.unresolved(let neighbour, let tag):
                 if resolve(neighbour, tag) { postpone(work, until: tag) }
-            case .missing, .dropped, .needsNATPort: break
+            case let reason as DropReason: drops[reason, default: 0] += 1
+            // The topology does not let it pass.
+            default: break
             }
         }
     }

@@ -36,7 +36,8 @@ actor Agent {
 
     /// A port that is bound to this host.
     struct LocalPort {
-        var isInterfaceUp = true
+        var isInterfaceUp = true { didSet { changedAt = .now } }
+        var changedAt = ContinuousClock.now
         /// For an uplink: whether the simulated BGP peer is up.
         var isPeerUp = true
         /// For an uplink with a real peer: what its daemon last said, and the link to that daemon.
@@ -91,7 +92,10 @@ actor Agent {
 
     // See Agent+VTEPs.
     let vxlanDatagrams: AsyncStream<VXLANDatagram>
-    var vtepFragments: [Network.ID: FragmentTable] = [:]
+
+    // See Agent+Switching and Agent+Flooding.
+    var bridgePorts: [BridgePort: BridgePortState] = [:]
+    var recentFloods = RecentFloods()
 
     // See Agent+FlowState.
     var unsaved: [PortPacket: Connection] = [:]
@@ -229,6 +233,7 @@ actor Agent {
 
     private func tellStatus(_ state: OwnedState) async throws {
         var told: String?
+        var (shownDrops, previousDrops) = (drops, drops)
         while true {
             await removeExpired(at: .now)
             var status = "flows: \(flows.count)"
@@ -239,11 +244,14 @@ actor Agent {
             }
             if failedSaves > 0 { status += ", connections not saved: \(failedSaves)" }
             if failedLeases > 0 { status += ", packets without a NAT port: \(failedLeases)" }
+
+            // A count that keeps growing is not shown again, so that a storm causes no writes.
             for reason in DropReason.allCases {
-                if let count = drops[reason] {
-                    status += ", dropped as \(reason.rawValue): \(count)"
-                }
+                let isSettled = shownDrops[reason] == nil || drops[reason] == previousDrops[reason]
+                if isSettled { shownDrops[reason] = drops[reason] }
+                status += shownDrops[reason].map { ", dropped as \(reason.rawValue): \($0)" } ?? ""
             }
+            previousDrops = drops
             if status != told { try await state.set(.host, of: "Host", host, to: status) }
             told = status
             try await Task.sleep(for: .seconds(1))

@@ -15,6 +15,10 @@ struct Flow: Hashable, Sendable {
     var icmp: ICMPError.Code?
     /// Names a flow of real packets between two agents.
     var tunnelKey: Int64 = 0
+    /// Whether packets stay on their bridge unchanged, and so keep their sender's MAC address.
+    var isBridged = false
+
+    func source(of packet: IPv4Packet) -> MACAddress { isBridged ? packet.sourceMAC : .agent }
 }
 
 /// The flows of an agent: packets that find theirs need no simulation.

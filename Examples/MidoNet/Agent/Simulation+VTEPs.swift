@@ -51,9 +51,9 @@ extension Simulation {
     private mutating func bridge(_ sent: PortPacket, to egress: Port.ID, on network: Network.ID)
         throws(Obstacle) -> Connection
     {
-        let received = PortPacket(packet: sent.packet, port: egress)
-        let connection = connections[sent] ?? Connection(sent: sent, received: received)
-        guard connection.translation(of: sent) == received else {
+        let proposed = Connection(sent.packet, from: sent.port, to: egress)
+        let connection = connections[sent] ?? proposed
+        guard connection.translation(of: sent) == proposed.received else {
             throw .dropped(reason: "the address has moved to another port")
         }
         guard connections.rival(of: connection) == nil else {

@@ -7,8 +7,9 @@ struct Simulation {
     struct Findings {
         var tags: Set<Tag> = []
         var staleNeighbour: Neighbour?
-        /// The bridge has yet to learn the sender's MAC address.
+        /// The bridge has yet to learn the MAC address that a simulated sender has.
         var isSenderUnknown = false
+        var isRouted = false
         /// The hosts at which packets of this connection may come in from the outside.
         var uplinkTunnels: Set<String> = []
     }
@@ -22,6 +23,8 @@ struct Simulation {
     /// For a trace: each decision with its data. Nil records nothing.
     var steps: [(text: String, tag: Tag)]?
     var findings = Findings()
+    /// The packet's connection, if it has one already.
+    var established: Connection?
 
     /// A packet's connection, and the port at which it leaves, with its host.
     typealias Outcome = (connection: Connection, egress: Port.ID, host: Host.ID, tunnel: String)
@@ -46,7 +49,7 @@ struct Simulation {
             throw .dropped(reason: "spoofed source address")
         }
 
-        let established = connections[sent]
+        established = connections[sent]
         var packet = established?.translation(of: sent).packet ?? sent.packet
         if established == nil, let router {
             let floating = try apply(.destination, to: packet.destination.address, router)
@@ -60,6 +63,7 @@ struct Simulation {
         }
         let egress: Port = try need(
             .port(findEgress(to: packet.destination.address, from: network, router)))
+        findings.isRouted = network == nil || egress.network != ingress.network
         let proposed = Connection(
             sent: sent.tracked, received: PortPacket(packet: packet, port: egress.id).tracked)
         try filter(established ?? proposed, exempt: router?.uplink)
@@ -145,7 +149,7 @@ struct Simulation {
             return try owner(of: neighbour, lacking: macEntry)
         }
         // The entries of a deleted port linger, and its name can be used again, even by another tenant.
-        guard try need(.port(port), Port.self).mac == mac else {
+        guard try need(.port(port), Port.self).has(neighbour.address, on: neighbour.network) else {
             return try owner(of: neighbour, lacking: arpEntry)
         }
         note("bridge \(neighbour.network) has learned \(mac) on port \(port)", macEntry)
@@ -163,7 +167,11 @@ struct Simulation {
             throw .dropped(
                 reason: "no port has the address \(neighbour.address)", icmp: .hostUnreachable)
         }
-        let port: Port.ID = try known.need(owner)
+        var port: Port.ID = try known.need(owner)
+        // Replies to haproxy go to a load balancer's address, but at a port of its own.
+        if established?.sent.port == Pool.monitorPort(of: port) {
+            port = Pool.monitorPort(of: port)
+        }
         if !assumesARPReplies, try need(.isActive(port), Bool.self) {
             throw .unresolved(neighbour, entry)
         }

@@ -110,7 +110,10 @@ struct TopologyReader: Sendable {
             }
         case .arpTable(let device):
             let ask: @Sendable (String) async -> Void = { await askARP($0, device) }
-            try await ARPBroker.withBroker(zk, root: root, device: device, ask: ask) { broker in
+            // A machine that is still starting misses the first request.
+            try await ARPBroker.withBroker(
+                zk, root: root, device: device, period: .seconds(1), ask: ask
+            ) { broker in
                 try await relay(tag, table: broker, broker.changes) {
                     $0.old?.mac == $0.new?.mac ? nil : .arp($0.key, device)
                 }

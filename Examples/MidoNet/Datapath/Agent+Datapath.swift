@@ -9,6 +9,8 @@ extension Agent {
         var link: EthernetLink
         /// On an uplink with a BGP peer, the address of its daemon.
         let daemonAddress: String?
+        /// Nil for an uplink.
+        let bridgePort: BridgePort?
 
         init(_ name: String, _ device: TAPDevice, of port: Port) {
             self.name = name
@@ -18,6 +20,7 @@ extension Agent {
                 machine: port.network == nil ? port.peering?.peerAddress : port.address
             ) { device.send($0) }
             daemonAddress = port.peering == nil ? nil : port.address
+            bridgePort = port.network.map { BridgePort(network: $0, id: port.id) }
         }
     }
 
@@ -41,12 +44,17 @@ extension Agent {
         defer { interfaces = [:] }
         while true {
             interfaces = interfaces.filter { id, interface in
-                interface.name == Port.serviceInterface
-                    || boundPort(id)?.interface == interface.name && interface.device.isUp != nil
+                if interface.name == Port.serviceInterface { return true }
+                guard let port = boundPort(id), interface.device.isUp != nil else { return false }
+                return port.interface == interface.name
+                    && port.network == interface.bridgePort?.network
             }
             for (id, local) in ports {
                 let isUp = isLinkUp(id)
                 if isUp != local.isInterfaceUp { setInterface(of: id, isUp: isUp) }
+                // A link that has just come up may lose the first ARP requests.
+                let isSilent = interfaces[id]?.link.machineMAC == nil
+                if isSilent, .now < local.changedAt + .seconds(3) { perform(.announcement(id)) }
             }
             try await Task.sleep(for: Self.linkPollInterval)
         }
@@ -86,6 +94,10 @@ extension Agent {
     }
 
     private func receive(_ frame: [UInt8], at port: Port.ID) throws(DropReason) {
+        if let ingress = interfaces[port]?.bridgePort {
+            return try receive(EthernetFrame(frame), at: ingress)
+        }
+
         guard let (flow, packet) = try interfaces[port]?.link.receive(frame) else { return }
         if flow.destination.address == interfaces[port]?.daemonAddress {
             ports[port]?.daemonLink?.send(packet.bytes)
@@ -97,6 +109,7 @@ extension Agent {
     /// Applies the datapath's own limits to a packet, and passes it to its flow.
     func admit(_ packet: IPv4Packet, of flow: Packet, at port: Port.ID) throws(DropReason) {
         let key = PortPacket(packet: flow, port: port)
+        if packet.isMulticastOrBroadcast { throw .unsupported }
         if case .error = packet.kind, connections[key] == nil { throw .unrelated }
         if flows.count >= Self.maximumFlows, connections[key] == nil { throw .overloaded }
         if packet.bytes.count > settings.mtu {
@@ -113,12 +126,13 @@ extension Agent {
         send(flow, packet, from: port)
     }
 
-    func transmit(_ packet: [UInt8]?, at port: Port.ID) {
+    func transmit(_ packet: [UInt8]?, from source: MACAddress = .agent, at port: Port.ID) {
         guard let packet else { return }
         if isWorking(port) {
-            interfaces[port]?.link.send(packet)
-        } else if let network = VTEPPort.network(of: port), let valid = try? IPv4Packet(packet[...])
+            interfaces[port]?.link.send(packet, from: source)
+        } else if let network = VTEPPort.network(of: port), var valid = try? IPv4Packet(packet[...])
         {
+            valid.sourceMAC = source
             performOnCachedData(.toVTEP(valid, network))
         }
     }

@@ -1,81 +1,69 @@
 import Datapath
-import MidoNetStorage
 
-/// Ethernet and ARP between the agent and the one machine at a port. The agent answers ARP requests
-/// with its own MAC address, so only IP packets go further.
+/// Ethernet and ARP between the agent and the one machine at a port.
+///
+/// A bridge's ports only send through it. On other links it also receives, and answers ARP requests with
+/// the agent's MAC address, so only IP packets go further.
 struct EthernetLink {
-    /// The same on all hosts, so that a machine's ARP cache survives a migration.
-    static let agentMAC: [UInt8] = [0x06, 0x4d, 0x49, 0x44, 0x4f, 0x01]
-    private static let headerBytes = 14
     private static let ipv4: [UInt8] = [8, 0]
-    /// The EtherType, and an ARP header for IPv4 up to the last byte of the operation.
-    private static let arp: [UInt8] = [8, 6, 0, 1, 8, 0, 6, 4, 0]
     private static let maximumUnresolvedPackets = 64
 
     /// On an uplink, the only address for which the agent answers.
     private let gateway: String?
     /// The address to ask for with ARP; nil for the destination of each packet.
-    private let machine: [UInt8]?
+    private let machine: String?
     private let transmit: ([UInt8]) -> Void
-    private var machineMAC: [UInt8]?
-    private var unresolved: [[UInt8]] = []
+    private(set) var machineMAC: MACAddress?
+    private var unresolved: [(packet: [UInt8], source: MACAddress)] = []
     private var fragments = FragmentTable()
 
     init(gateway: String? = nil, machine: String? = nil, transmit: @escaping ([UInt8]) -> Void) {
         self.gateway = gateway
-        self.machine = machine.flatMap { UInt32(ipv4: $0) }.map {
-            withUnsafeBytes(of: $0.bigEndian) { Array($0) }
-        }
+        self.machine = machine
         self.transmit = transmit
     }
 
     /// - Returns: nil for an ARP frame.
-    mutating func receive(_ frame: [UInt8]) throws(DropReason) -> (flow: Packet, IPv4Packet)? {
-        guard frame.count >= Self.headerBytes, frame[6] & 1 == 0 else { throw .malformed }
-        if frame[12...].starts(with: Self.arp.prefix(2)) {
-            try receiveARP(frame)
+    mutating func receive(_ bytes: [UInt8]) throws(DropReason) -> (flow: Packet, IPv4Packet)? {
+        let frame = try EthernetFrame(bytes)
+        switch frame.payload {
+        case .arp(let message):
+            learn(frame.source)
+            answer(message, to: frame.source)
             return nil
+        case .ipv4(let packet):
+            guard frame.destination == .agent else { throw .unsupported }
+            learn(frame.source)
+            return (try fragments.flow(of: packet), packet)
         }
-        guard frame[12...].starts(with: Self.ipv4), frame.starts(with: Self.agentMAC) else {
-            throw .unsupported
-        }
-        let packet = try IPv4Packet(frame[Self.headerBytes...])
-        learn(frame[6..<12])
-        return (try fragments.flow(of: packet), packet)
     }
 
-    mutating func send(_ packet: [UInt8]) {
+    mutating func send(_ packet: [UInt8], from source: MACAddress = .agent) {
         guard packet.count >= IPv4Packet.minimumHeaderBytes else { return }
-        if let machineMAC { return send([Self.ipv4[...], packet[...]], to: machineMAC[...]) }
-        if unresolved.count < Self.maximumUnresolvedPackets { unresolved.append(packet) }
-        let target = machine?[...] ?? packet[16..<20]
-        let all = ArraySlice<UInt8>(repeating: 0xff, count: 6)
-        send(
-            [Self.arp[...], [1], Self.agentMAC[...], packet[12..<16], all, target], to: all
-        )
+        if let machineMAC {
+            return transmit(machineMAC.bytes + source.bytes + Self.ipv4 + packet)
+        }
+
+        if unresolved.count < Self.maximumUnresolvedPackets { unresolved.append((packet, source)) }
+        ask(for: machine ?? packet.address(at: 16), from: source, at: packet.address(at: 12))
     }
 
-    private func send(_ parts: [ArraySlice<UInt8>], to mac: ArraySlice<UInt8>) {
-        var frame = Array(mac) + Self.agentMAC
-        for part in parts { frame += part }
-        transmit(frame)
+    func ask(for address: String, from mac: MACAddress, at sender: String) {
+        let request = ARPMessage(senderMAC: mac, senderAddress: sender, targetAddress: address)
+        transmit(EthernetFrame(request, to: .broadcast).bytes)
     }
 
-    private mutating func receiveARP(_ frame: [UInt8]) throws(DropReason) {
-        guard frame.count >= 42, frame[12...].starts(with: Self.arp) else { throw .malformed }
-        learn(frame[6..<12])
-        let (sender, target) = (frame.address(at: 28), frame.address(at: 38))
+    mutating func learn(_ mac: MACAddress) {
+        guard machineMAC != mac else { return }
+        machineMAC = mac
+        for (packet, source) in exchange(&unresolved, with: []) { send(packet, from: source) }
+    }
+
+    private func answer(_ message: ARPMessage, to source: MACAddress) {
         // An answer to a probe or an announcement would look like an address conflict (RFC 5227).
-        guard frame[21] == 1, sender != "0.0.0.0", sender != target, target == gateway ?? target
+        guard message.operation == .request, !message.isProbe, !message.isAnnouncement,
+            gateway == nil || gateway == message.targetAddress
         else { return }
-        send(
-            [Self.arp[...], [2], Self.agentMAC[...], frame[38..<42], frame[22..<32]],
-            to: frame[6..<12])
-    }
-
-    private mutating func learn(_ mac: ArraySlice<UInt8>) {
-        guard machineMAC?[...] != mac else { return }
-        machineMAC = Array(mac)
-        for packet in exchange(&unresolved, with: []) { send(packet) }
+        transmit(EthernetFrame(message.reply(from: .agent), to: source).bytes)
     }
 }

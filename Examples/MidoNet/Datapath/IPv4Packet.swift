@@ -4,7 +4,7 @@ import MidoNetStorage
 /// Why the datapath drops a frame before the topology is consulted.
 enum DropReason: String, Error, CaseIterable {
     case malformed
-    /// IPv6, VLAN tags, multicast, and IP protocols without flows.
+    /// IPv6, VLAN tags, and IP protocols without flows.
     case unsupported
     /// A fragment or an ICMP error that belongs to no known flow.
     case unrelated
@@ -13,8 +13,10 @@ enum DropReason: String, Error, CaseIterable {
     case overloaded = "over the flow limit"
     case unknownSwitch = "coming from an unknown switch"
     case wrongVNI = "having another VNI"
-    /// From a machine behind a VTEP that uses a port's address, or one that no machine may have.
+    /// With another machine's MAC or IP address, or one that no machine may have.
     case spoofed
+    case tooManyAddresses = "over the limit of MAC addresses"
+    case storm = "over the flooding rate"
 }
 
 /// The bytes of a real packet, whose headers have been validated.
@@ -37,15 +39,15 @@ struct IPv4Packet: Hashable, Sendable {
 
     private(set) var bytes: [UInt8]
     private(set) var kind = Kind.laterFragment
+    /// The source of the frame in which the packet has entered a bridge.
+    var sourceMAC = MACAddress.agent
 
     init(_ data: ArraySlice<UInt8>) throws(DropReason) {
         bytes = Array(data)
         guard let header = IPv4Header(in: bytes) else { throw .malformed }
         let (body, length) = (header.body.lowerBound, header.body.upperBound)
         bytes.removeLast(bytes.count - length)
-        guard bytes[16] < 224, let transport = Packet.Transport(rawValue: bytes[9]) else {
-            throw .unsupported
-        }
+        guard let transport = Packet.Transport(rawValue: bytes[9]) else { throw .unsupported }
         if header.isLaterFragment { return }
         if transport == .icmp, Self.errorTypes.contains(bytes[body]) {
             guard !hasMoreFragments, bytes.checksum(of: body..<length) == 0 else {
@@ -59,6 +61,7 @@ struct IPv4Packet: Hashable, Sendable {
 
     var sourceAddress: String { bytes.address(at: 12) }
     var destinationAddress: String { bytes.address(at: 16) }
+    var isMulticastOrBroadcast: Bool { bytes[16] >= 224 }
     var forbidsFragmentation: Bool { bytes[6] & 0x40 != 0 }
     var hasMoreFragments: Bool { bytes[6] & 0x20 != 0 }
     /// Equal for all fragments of a datagram.

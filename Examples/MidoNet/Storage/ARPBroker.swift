@@ -66,6 +66,11 @@ public final class ARPBroker: Sendable {
         valid(address).map { ($0.mac, isStale($0)) }
     }
 
+    /// The addresses whose entries have this MAC address. It reads the whole table.
+    public func addresses(at mac: String) -> [String] {
+        table.entries.filter { $0.value.mac == mac && $0.value.expiry > now() }.map(\.key)
+    }
+
     /// Where to send a packet for an address. Waits until it is known.
     ///
     /// - Returns: nil if nobody answers.

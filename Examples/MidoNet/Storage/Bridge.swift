@@ -7,6 +7,7 @@ import AviaryRecipes
 public struct Bridge: Sendable {
     public typealias MACTable = ReplicatedMap<String, String>
 
+    private let zk: ZooKeeper
     private let macs: MACTable
 
     /// Runs `body` with the bridge's table for a VLAN; 0 is for packets without one.
@@ -15,7 +16,7 @@ public struct Bridge: Sendable {
         _ body: (Bridge) async throws -> Result
     ) async throws -> Result {
         let path = root.macTable(of: id, vlan: vlan)
-        return try await MACTable.withMap(zk, at: path) { try await body(Bridge(macs: $0)) }
+        return try await MACTable.withMap(zk, at: path) { try await body(Bridge(zk: zk, macs: $0)) }
     }
 
     /// Records the port on which an address was seen. If that is known, nothing is written.
@@ -26,6 +27,23 @@ public struct Bridge: Sendable {
             // The next packet says it again.
         }
     }
+
+    /// Records an address in this host's session, unless another port holds it.
+    public func claim(_ mac: String, for port: String) async throws {
+        // The newest entry would win, and the copy in memory may lack the first one.
+        try await zk.sync()
+        let names = try await zk.exists(macs.path) == nil ? [] : zk.getChildren(macs.path)
+        let holders = names.filter { $0.hasPrefix("\(mac),") }
+        if holders.allSatisfy({ $0.hasPrefix("\(mac),\(port),") }) { try await macs.put(mac, port) }
+    }
+
+    /// Removes this host's entry, but not that of a host to which the port has migrated.
+    public func forget(_ mac: String, on port: String) async throws {
+        try await macs.remove(mac, ifValue: port)
+    }
+
+    /// The port of each address.
+    public var entries: [String: String] { macs.entries }
 
     public func port(of mac: String) -> String? { macs[mac] }
 

@@ -90,7 +90,9 @@ public struct Pool: StoredObject, Hashable {
     public var checkPort: UInt16?
 
     /// The port from which haproxy checks. It has the pool's address.
-    package var monitorPort: Port.ID { id + "-monitor" }
+    package var monitorPort: Port.ID { Self.monitorPort(of: id) }
+
+    package static func monitorPort(of pool: ID) -> Port.ID { pool + "-monitor" }
 
     /// A machine can pass the check of one pool, and fail that of another.
     package func statusID(of member: Port.ID) -> String {

@@ -17,7 +17,7 @@ struct SwitchConfiguration {
     let binding: VTEP.Binding
     /// The IPv4 address of the flooding proxy; nil while the zone has none.
     var proxyAddress: String?
-    /// For the MAC address of each bound port, the IPv4 address of its host.
+    /// For the MAC addresses of each bound port, the IPv4 address of its host.
     var hostAddresses: [String: String] = [:]
 
     /// Another VNI gets another logical switch, since a switch may not update its existing tunnels.

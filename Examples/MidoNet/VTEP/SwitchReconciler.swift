@@ -22,22 +22,27 @@ struct SwitchReconciler {
 
     /// Runs until the task is cancelled or the claim is lost, and outlives failures of the switch.
     func run() async throws {
+        guard let network = vtep.network else { return try await untilCancelled() }
+        var reported: String?
         try await ClusterView.withView(zk, root: root) { view in
-            var reported: String?
-            while true {
-                let failure = try await reconcile(view)
-                if failure != reported {
-                    report(
-                        failure.map { "\($0); trying again" } ?? "the switch is up to date again")
+            try await Bridge.withBridge(zk, root: root, network) { bridge in
+                try await ARPBroker.Table.withMap(zk, at: root.arpTable(of: .network(network))) {
+                    while true {
+                        let failure = try await reconcile(view, bridge, arpTable: $0)
+                        let news = failure.map { "\($0); trying again" }
+                        if failure != reported { report(news ?? "the switch is up to date again") }
+                        reported = failure
+                        try await Task.sleep(for: Self.period)
+                    }
                 }
-                reported = failure
-                try await Task.sleep(for: Self.period)
             }
         }
     }
 
     /// - Returns: why the switch is not up to date; nil if it is.
-    private func reconcile(_ view: ClusterView) async throws -> String? {
+    private func reconcile(_ view: ClusterView, _ bridge: Bridge, arpTable: ARPBroker.Table)
+        async throws -> String?
+    {
         let stored = view.nodes(of: VTEPTunnel.self).first { $0.object.id == vtep.id }
         guard let stored else { return nil }
 
@@ -45,8 +50,10 @@ struct SwitchReconciler {
         tunnel.controllerToken = grant.token
         do {
             let snapshot = try await database.read()
-            let (configuration, unreachableHosts) = configuration(in: view)
+            let (configuration, unreachableHosts) = configuration(in: view, bridge)
+            // Agents need only the addresses in the ARP table, so a storm of others causes no write.
             tunnel.macs = snapshot.learnedMACs(on: configuration.logicalSwitch)
+                .intersection(arpTable.entries.values.map(\.mac))
             let address = try snapshot.tunnelAddress(ofPortNamed: binding.physicalPort)
 
             try await write(configuration.changes(from: snapshot), after: snapshot)
@@ -79,7 +86,9 @@ struct SwitchReconciler {
     }
 
     /// - Returns: also the hosts that are left out, because the switch cannot send to their agents.
-    private func configuration(in view: ClusterView) -> (SwitchConfiguration, Set<Host.ID>) {
+    private func configuration(in view: ClusterView, _ bridge: Bridge) -> (
+        SwitchConfiguration, Set<Host.ID>
+    ) {
         var unreachable: Set<Host.ID> = []
         func address(of host: Host) -> String? {
             if let endpoint = Endpoint(host.tunnelAddress), endpoint.port == VXLANFrame.udpPort {
@@ -92,9 +101,14 @@ struct SwitchReconciler {
         var configuration = SwitchConfiguration(binding: binding)
         configuration.proxyAddress = view.proxyHost(of: vtep).flatMap(address)
         let hosts = view.all(Host.self)
+        var portHosts: [Port.ID: String] = [:]
         for port in view.all(Port.self) where port.network == vtep.network {
-            configuration.hostAddresses[port.mac] = hosts.first { $0.id == port.host }.flatMap(
-                address)
+            portHosts[port.id] = hosts.first { $0.id == port.host }.flatMap(address)
+            // A switch drops the frames of a host without an entry, so a silent port needs one too.
+            configuration.hostAddresses[port.mac] = portHosts[port.id]
+        }
+        for (mac, port) in bridge.entries where MACAddress(mac)?.description == mac {
+            configuration.hostAddresses[mac] = portHosts[port]
         }
         return (configuration, unreachable)
     }

@@ -61,7 +61,7 @@ struct DatapathTests {
         var link = EthernetLink { #expect($0.count >= 42) }
         var accepted = 0
         for round in 0..<20_000 {
-            var frame = EthernetLink.agentMAC + [2, 0, 0, 0, 0, 1] + bodies[round % bodies.count]
+            var frame = MACAddress.agent.bytes + [2, 0, 0, 0, 0, 1] + bodies[round % bodies.count]
             for _ in 0...round % 3 {
                 frame[.random(in: 12..<frame.count, using: &random)] ^=
                     1 << UInt8(random.next() % 8)
@@ -70,7 +70,8 @@ struct DatapathTests {
                 frame.removeLast(.random(in: 0...frame.count, using: &random))
             }
             if !round.isMultiple(of: 5) { repairLengthAndChecksums(&frame) }
-            _ = try? Frame.codec.decode([0] + frame)
+            _ = try? Frame.codec.decode([1] + frame)
+            _ = try? EthernetFrame(frame)
             guard let (own, packet) = try? link.receive(frame) else { continue }
             accepted += 1
             _ = (packet.opensConnection, packet.rejection(.prohibited))

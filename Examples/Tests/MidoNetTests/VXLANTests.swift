@@ -23,12 +23,12 @@ struct VXLANTests {
         return Array([header, mac, machine, [8, 0], packet, [0, 68, 0, 67, 0, 8, 0, 0]].joined())
     }
 
-    @Test func `ARP and unicast IPv4 are written as they were read`() throws {
-        for bytes in [Self.arpRequest, Self.udp(to: Self.port)] {
+    @Test func `ARP and IPv4 are written as they were read`() throws {
+        for bytes in [Self.arpRequest, Self.udp(to: Self.port), Self.udp(to: Self.everyone)] {
             let frame = try VXLANFrame(bytes)
             #expect(frame.vni == 0xff_fffe)
-            #expect("\(frame.source)" == "02:00:00:00:00:50")
-            #expect(frame.sourceAddress == "10.0.0.50")
+            #expect("\(frame.frame.source)" == "02:00:00:00:00:50")
+            #expect(frame.frame.sourceAddress == "10.0.0.50")
             #expect(frame.bytes == bytes)
         }
     }
@@ -39,8 +39,10 @@ struct VXLANTests {
         #expect(try VXLANFrame(padded) == VXLANFrame(Self.arpRequest))
     }
 
-    @Test func `other broadcasts are unsupported, and every shortened frame is malformed`() {
-        #expect(throws: DropReason.unsupported) { try VXLANFrame(Self.udp(to: Self.everyone)) }
+    @Test func `IPv6 is unsupported, and every shortened frame is malformed`() {
+        var ipv6 = Self.udp(to: Self.everyone)
+        ipv6[word: 20] = 0x86dd
+        #expect(throws: DropReason.unsupported) { try VXLANFrame(ipv6) }
         for bytes in [Self.arpRequest, Self.udp(to: Self.port)] {
             for length in bytes.indices {
                 #expect(throws: DropReason.malformed) { try VXLANFrame(Array(bytes[..<length])) }

@@ -9,6 +9,8 @@ import harness
 from harness.midonet import PROGRAM
 
 END = "--- exit status "
+VTEP_CTL = "vtep-ctl --timeout=30"
+REMOTE_MACS = f"{VTEP_CTL} list-remote-macs midonet-5000"
 
 
 @unittest.skipUnless(PROGRAM.exists(), "not built: Scripts/build --package-path Examples")
@@ -73,3 +75,21 @@ class LabCase(unittest.TestCase):
 
     def python(self, namespace, code):
         return self.sh(f"lab on {namespace} python3 - << 'END'\nimport random, time\nfrom socket import *\n{code}\nEND")
+
+
+@unittest.skipUnless(all(map(shutil.which, ("vtep-ctl", "tcpdump"))), "openvswitch-vtep or tcpdump is not installed")
+class SwitchCase(LabCase):
+    logs = "{agent,node}-*.log"
+
+    def setUp(self):
+        self.sh("[ -d /run/lab/rack ] || lab vtep")
+
+    def elected(self, row):
+        self.eventually(f"host=$(lab api status | grep '^{row}' | grep -o ' h[123]')")
+        return self.sh("echo $host")
+
+    def proxy(self):
+        return self.elected("VTEPs")
+
+    def controller(self):
+        return self.elected("controller")

@@ -1,19 +1,15 @@
 """MidoNet programs Open vSwitch's VTEP emulator, and carries the packets of a machine behind it."""
 
 import re
-import shutil
 import time
-import unittest
 
 import peers
 from harness.deployment import wait
-from harness.midonet_lab import LabCase
+from harness.midonet_lab import REMOTE_MACS, VTEP_CTL, SwitchCase
 
 SWITCH, METAL = "10.9.0.10", "10.0.0.50"
 MACHINES = {"app": "10.0.0.2", "db": "10.0.0.3"}
-VTEP_CTL = "vtep-ctl --timeout=30"
 SECOND = f"{VTEP_CTL} --db=tcp:127.0.0.1:6640"
-REMOTE_MACS = f"{VTEP_CTL} list-remote-macs midonet-5000"
 TOKEN = "Global . other_config:midonet-token"
 
 
@@ -21,23 +17,7 @@ def address_of(host):
     return f"10.9.0.{host[1]}"
 
 
-@unittest.skipUnless(all(map(shutil.which, ("vtep-ctl", "tcpdump"))), "openvswitch-vtep or tcpdump is not installed")
-class SwitchCase(LabCase):
-    logs = "{agent,node}-*.log"
-
-    def setUp(self):
-        self.sh("[ -d /run/lab/rack ] || lab vtep")
-
-    def elected(self, row):
-        self.eventually(f"host=$(lab api status | grep '^{row}' | grep -o ' h[123]')")
-        return self.sh("echo $host")
-
-    def proxy(self):
-        return self.elected("VTEPs")
-
-    def controller(self):
-        return self.elected("controller")
-
+class VTEPCase(SwitchCase):
     def await_flooding_to(self, host):
         self.eventually(f"{REMOTE_MACS} | grep 'unknown-dst.*/{address_of(host)}$'")
 
@@ -46,7 +26,7 @@ class SwitchCase(LabCase):
         self.eventually(f"lab on metal sh -c 'ip neighbour flush all; ping -n -c 1 -w 1 {MACHINES[machine]}'")
 
 
-class Packets(SwitchCase):
+class Packets(VTEPCase):
     def test_the_machine_and_virtual_machines_on_two_hosts_reach_each_other(self):
         for machine, address in MACHINES.items():
             self.await_ping(machine)
@@ -87,7 +67,7 @@ class Packets(SwitchCase):
         self.assertEqual({address_of(self.proxy())}, {host for host, mac, _ in frames if mac == "ff:ff:ff:ff:ff:ff"})
         for address, host in ((MACHINES["app"], "h1"), (MACHINES["db"], "h2")):
             self.assertEqual({address_of(host)}, {to for to, _, text in frames if f"> {address}: ICMP" in text})
-        self.assertNotIn("10.0.0.255", self.sh(f"cat {seen['app']}"))
+        self.assertIn("10.0.0.255", self.sh(f"cat {seen['app']}"))
         # The agent's own ICMP error has the unreachable address as its source.
         self.assertEqual((1, ""), self.attempt(f"grep -hv 'unreachable' {seen['twin']} {seen['lone']}"))
 
@@ -181,7 +161,7 @@ class Packets(SwitchCase):
         self.eventually(f"grep '10.0.0.2 is-at' {replies}")
 
 
-class Failures(SwitchCase):
+class Failures(VTEPCase):
     def resumes(self, fault, machine, check="true"):
         began = time.monotonic()
         self.sh(fault)
@@ -230,7 +210,7 @@ class Failures(SwitchCase):
         self.await_ping("db")
 
 
-class Fence(SwitchCase):
+class Fence(VTEPCase):
     def token(self):
         return self.sh(f"{VTEP_CTL} --if-exists get {TOKEN}").strip('"')
 

@@ -9,16 +9,20 @@ struct ARPMessage: Hashable, Sendable {
     }
 
     /// The sender's address in a probe, by which a machine checks that an address is free (RFC 5227).
-    static let unspecifiedAddress = "0.0.0.0"
+    static let noAddress = "0.0.0.0"
     /// The kinds and lengths of both addresses, and the first byte of the operation.
     private static let header: [UInt8] = [0, 1, 8, 0, 6, 4, 0]
     private static let byteCount = 28
 
-    var operation: Operation
+    var operation = Operation.request
     var senderMAC: MACAddress
     var senderAddress: String
-    var targetMAC: MACAddress
+    var targetMAC = MACAddress.zero
     var targetAddress: String
+
+    var isProbe: Bool { operation == .request && senderAddress == Self.noAddress }
+    /// Whether the sender publishes its own address, in a gratuitous ARP.
+    var isAnnouncement: Bool { senderAddress == targetAddress }
 
     var bytes: [UInt8] {
         var bytes = Self.header + [operation.rawValue]
