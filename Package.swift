@@ -260,11 +260,11 @@ let package = Package(
         // Takes part in recipes beside Curator and kazoo, for Tests/Live.
         .executableTarget(
             name: "RecipePeer", dependencies: ["AviaryRecipes"],
-            path: "Tests/RecipePeer", swiftSettings: relaxed + unoptimized),
+            path: "Tests/Programs/RecipePeer", swiftSettings: relaxed + unoptimized),
         // The manual's service, for Scripts/service-faults.
         .executableTarget(
             name: "RecipeService", dependencies: ["AviaryRecipes"],
-            path: "Tests/RecipeService", swiftSettings: relaxed + unoptimized),
+            path: "Tests/Programs/RecipeService", swiftSettings: relaxed + unoptimized),
         // Recipes in a simulated world. Linked with what stands in for clocks and threads, so it needs
         // a program of its own.
         .executableTarget(
@@ -419,7 +419,8 @@ if sanitizer == "thread" {
     package.targets.first { $0.name == "aviary" }?.dependencies.append("CSanitizedRuntime")
     package.targets.append(
         .executableTarget(
-            name: "RaceProbe", dependencies: ["CSanitizedRuntime"], path: "Tests/RaceProbe",
+            name: "RaceProbe", dependencies: ["CSanitizedRuntime"],
+            path: "Tests/Programs/RaceProbe",
             swiftSettings: relaxed + [.unsafeFlags(["-sanitize=thread"])],
             linkerSettings: [.unsafeFlags(["-sanitize=thread"])]))
 }

@@ -28,7 +28,7 @@ jobs:
           export AVIARY_BIN="$RUNNER_TEMP/archive/bin"
           "$AVIARY_BIN/aviary" data verify Tests/Fixtures/storage/01b-history-standalone/data
           "$AVIARY_BIN/aviary" simulate --seed 1 --count 200
-          env -C Tests/Live python3 -m unittest tests.test_smoke
+          env -C Tests/Live python3 -m unittest tests.ensembles.test_smoke
       - uses: actions/upload-artifact@v7
         with:
           name: dist-${{ matrix.runner }}

@@ -1,30 +1,12 @@
 """The markers of the live tests: each file's group, the tests with real timeouts, and the set that CI runs."""
 
 import fnmatch
+import pathlib
 
-# Files are named without `test_`.
-GROUPS = {
-    "clients": """backlogs bursts c_client_suite clickhouse crowds cshell differential edges expiry holders
-        hostile_clients javashell kazoo kazoo_suite long_steps machines memory_budget memory_limit memory_shortage
-        next_release recipes service_faults tenants uploads wire zkcli""",
-    "ensembles": """campaign_interrupts disk distances ensemble ensemble_faults ensemble_mixed ensemble_modes failover
-        guarantees health healing histories interop large_and_slow large_site lost_data lost_sessions membership
-        mixed_bulk_load mixed_checker observers reconfig releases repair roundtrip short_campaigns slow_disks
-        smoke torture_checkers torture_clients drain release_comparison seeds_campaign session_secrets
-        ensemble_settings""",
-    "tls": """certificate_commands certificate_files chains exposure herds init init_clients lifecycle member_security
-        client_addresses client_expiry tls_clients tls_records isolation""",
-    "kerberos": "kerberos kerberos_members login_files",
-    "tools": """administrators audit aviary_cshell bench changes command_line configurations continuous_backup
-        crash_reports backup_service doctor doctor_healthy emergencies first_commands jobs shell_values config_commands
-        keeper_move locks migrate operations previews process recovery_tools restore server_program shell shell_editor
-        all_clear startup_check tools top transfer tree preloads address_passwords undo member_states
-        isolation_tools missing_data subtree_commands tenant_commands""",
-    "console": "console console_* http_limits monitoring prometheus",
-    "chart": "chart container kubernetes kubernetes_*",
-    "examples": "example_libraries example_systems examples fault_matrix midonet midonet_* opennetvm_frames",
-    "manual": "manual procedures promises site",
-}
+TESTS = pathlib.Path(__file__).resolve().parent / "tests"
+GROUPS = sorted(package.parent.name for package in TESTS.glob("*/__init__.py"))
+
+# The lists below name files without their folder and without `test_`.
 
 # These depend on default or short timeouts, and so does every class with `has_real_timeouts`.
 TIMED = """bursts doctor_healthy.HealthyAviary example_systems examples expiry fault_matrix holders init jobs
@@ -77,10 +59,12 @@ def matches(name, patterns):
 
 
 def markers(file, case, test):
-    name = f"{file.removeprefix('test_')}.{case.__name__ if case else ''}.{test}"
-    found = [group for group, patterns in GROUPS.items() if matches(name, patterns)]
-    if not found:
-        raise LookupError(f"add {file} to a group in {__file__}")
+    group = file.parent.name
+    if group not in GROUPS or file.resolve().parents[1] != TESTS:
+        raise LookupError(f"move {file} into a group's folder in {TESTS}: {', '.join(GROUPS)}")
+
+    name = f"{file.stem.removeprefix('test_')}.{case.__name__ if case else ''}.{test}"
+    found = [group]
     if getattr(case, "has_real_timeouts", False) or matches(name, TIMED):
         found.append("timed")
     if matches(name, ALONE):

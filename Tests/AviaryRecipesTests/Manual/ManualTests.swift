@@ -14,7 +14,8 @@ struct ManualTests {
     }
 
     @Test(arguments: [
-        ("RecipeSimulation/Models/Snippets.swift", 5), ("RecipeService/RecipeService.swift", 1),
+        ("RecipeSimulation/Models/Snippets.swift", 5),
+        ("Programs/RecipeService/RecipeService.swift", 1),
     ])
     func `the fault tests' examples match the manual`(file: String, count: Int) throws {
         let snippets = try text("Tests/\(file)")

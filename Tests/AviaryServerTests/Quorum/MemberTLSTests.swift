@@ -9,7 +9,7 @@ import Zab
 @testable import AviaryConfiguration
 @testable import AviaryServer
 
-/// Who is let in between members with TLS. `Tests/Live/tests/test_member_security.py` asks whole servers.
+/// Who is let in between members with TLS. `test_member_security.py` asks whole servers.
 @Suite(.sessions)
 struct MemberTLSTests {
     /// Certificates that anybody may know; their README says what each is.

@@ -1,1 +1,1 @@
-"""The live tests, which pytest runs. No file imports another."""
+"""The live tests, which pytest runs, in one package for each group. No file imports another."""

@@ -6,7 +6,7 @@ import sys
 import harness
 
 SETTINGS = ('extendedTypesEnabled=true', 'enforceQuota=true', harness.SUPER_DIGEST)
-HERE = harness.ROOT / 'Tests' / 'Live' / 'tests'
+HERE = harness.ROOT / 'Tests' / 'Live' / 'tests' / 'clients'
 
 
 def known_differences():

@@ -26,7 +26,7 @@ class NoExecutableMemory(unittest.TestCase):
         if subprocess.run(['unshare', '--mount', 'true'], capture_output=True, check=False).returncode:
             self.skipTest('a mount namespace needs root')
         command = ['unshare', '--mount', 'sh', '-c', MOUNT, 'sh', sys.executable, '-B', '-c', SHOW_WRONG_CLOCK]
-        return subprocess.run(command, cwd=pathlib.Path(__file__).parents[1], env=os.environ | variables,
+        return subprocess.run(command, cwd=pathlib.Path(__file__).parents[2], env=os.environ | variables,
                               capture_output=True, text=True, check=False)
 
     def test_a_fault_reaches_a_process_whose_files_are_in_memory(self):

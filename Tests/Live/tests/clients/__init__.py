@@ -1,0 +1,1 @@
+"""Stock, hostile and numerous clients, and the limits that they meet."""

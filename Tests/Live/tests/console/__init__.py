@@ -1,0 +1,1 @@
+"""The console, the admin server and monitoring."""

@@ -1,0 +1,1 @@
+"""Ensembles under faults, changes of members and upgrades."""

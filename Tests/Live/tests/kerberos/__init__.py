@@ -1,0 +1,1 @@
+"""Kerberos and login files."""

@@ -1,0 +1,1 @@
+"""TLS, certificates, and the sites that `aviary init` makes."""
