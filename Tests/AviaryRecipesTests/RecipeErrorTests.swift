@@ -1,7 +1,9 @@
 import AviaryClient
 import AviaryRecipes
+import TestSupport
 import Testing
 
+@Suite(.unit)
 struct RecipeErrorTests {
     private static let lostReply = ClientError(.connectionLost, .unknown, path: "/a")
 
