@@ -1,4 +1,7 @@
-"""No acknowledged write is given up while a copy may exist: the rules of Sources/Zab/protocol.md, with TLS between members."""
+"""No acknowledged write is given up while a copy may exist.
+
+These are the rules of Sources/Zab/protocol.md, with TLS between members.
+"""
 
 import re
 import shutil
