@@ -4,6 +4,8 @@ import pathlib
 import re
 import unittest
 
+import groups
+
 LIVE = pathlib.Path(__file__).resolve().parents[1] / "Live"
 
 
@@ -13,6 +15,19 @@ class Layout(unittest.TestCase):
         self.assertTrue(files)
         imports = re.compile(r"^ *(from|import) (tests\b|test_)", re.MULTILINE)
         self.assertEqual([], [file.name for file in files if imports.search(file.read_text())])
+
+    def test_a_live_test_must_be_in_the_folder_of_a_group(self):
+        self.assertEqual(["live", "tls", "ci"], groups.markers(LIVE / "tests/tls/test_new.py", None, "test_it"))
+        for folder in (".", "tests", "tests/unknown", "tests/tls/deeper", "tests/tools/tls", "campaigns/chart"):
+            with self.subTest(folder), self.assertRaisesRegex(LookupError, "into a group's folder"):
+                groups.markers(LIVE / folder / "test_new.py", None, "test_it")
+
+    def test_the_script_and_the_workflow_know_every_group(self):
+        root = LIVE.parents[1]
+        accepted = re.search(r"(?m)^groups='(.*)'", (root / "Scripts/test").read_text())[1].split("|")
+        jobs = re.findall(r"--group (\w+)", (root / ".github/workflows/ci.yml").read_text())
+        self.assertCountEqual([*groups.GROUPS, "simulations"], accepted)
+        self.assertCountEqual(accepted, jobs)
 
     def test_every_swift_suite_has_a_tier(self):
         files = list(LIVE.parent.glob("*Tests/**/*.swift"))
