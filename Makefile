@@ -24,10 +24,10 @@ sanitize:
 	Scripts/sanitize thread
 
 crash:
-	Scripts/crash-test
+	Scripts/campaign crash-test
 
 torture:
-	Scripts/torture
+	Scripts/campaign torture
 
 fuzz:
 	Scripts/fuzz

@@ -261,7 +261,7 @@ let package = Package(
         .executableTarget(
             name: "RecipePeer", dependencies: ["AviaryRecipes"],
             path: "Tests/Programs/RecipePeer", swiftSettings: relaxed + unoptimized),
-        // The manual's service, for Scripts/service-faults.
+        // The manual's service, for Scripts/campaign service-faults.
         .executableTarget(
             name: "RecipeService", dependencies: ["AviaryRecipes"],
             path: "Tests/Programs/RecipeService", swiftSettings: relaxed + unoptimized),

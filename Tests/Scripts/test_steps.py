@@ -43,7 +43,7 @@ class Steps(unittest.TestCase):
         self.assertEqual([[call] for call in self.run_script("--full")[1]], alone)
 
     def test_a_step_records_its_failure_and_keeps_the_logs_of_others(self):
-        self.run_script("--step", "torture", failing="torture")
+        self.run_script("--step", "torture", failing="campaign")
         self.run_script("--step", "model")
         self.run_script()
         self.assertRegex((self.root / ".build/test-logs/full/torture/steps").read_text(), r"\n1\t.*torture\n$")
@@ -53,7 +53,7 @@ class Steps(unittest.TestCase):
         for name in ("Scripts/support/summary.py", "Tests/expected-skips.txt"):
             (self.root / name).parent.mkdir(exist_ok=True)
             shutil.copy(ROOT / name, self.root / name)
-        (self.root / "Scripts/torture").write_text("#!/bin/sh\necho 'SKIPPED torture (needs root)'\n")
+        (self.root / "Scripts/campaign").write_text("#!/bin/sh\necho 'SKIPPED torture (needs root)'\n")
         for name, status in (("torture", 1), ("model", 0)):
             self.assertEqual(status, self.run_script("--step", name, "--no-install")[0].returncode, name)
 

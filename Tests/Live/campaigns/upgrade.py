@@ -10,9 +10,9 @@ session and lock, and the same tree and digests. The runs are:
 The exit status is 1 if a run fails.
 
 examples:
-  Scripts/upgrade /usr/bin/aviary
-  Scripts/upgrade /usr/bin/aviary rolling
-  AVIARY_BIN=.build/debug Scripts/upgrade /usr/bin/aviary
+  Scripts/campaign upgrade /usr/bin/aviary
+  Scripts/campaign upgrade /usr/bin/aviary rolling
+  AVIARY_BIN=.build/debug Scripts/campaign upgrade /usr/bin/aviary
 """
 
 import argparse

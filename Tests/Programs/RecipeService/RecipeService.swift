@@ -3,8 +3,8 @@ import AviaryRecipes
 import Glibc
 import Synchronization
 
-/// The service on the manual's page about recovery, for `Scripts/service-faults`. It prints a line
-/// for everything that it does.
+/// The service on the manual's page about recovery, for `Scripts/campaign service-faults`. It
+/// prints a line for everything that it does.
 ///
 /// `ManualTests` checks that `run` is the page's code, apart from `gatePeriod` and `report`.
 @main

@@ -1,1 +1,1 @@
-"""Scripts/attack: hostile clients."""
+"""Scripts/campaign attack: hostile clients."""

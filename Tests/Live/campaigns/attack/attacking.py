@@ -1,6 +1,6 @@
 """What attacks are made of: the server they are after, bytes, and bare connections.
 
-An attack is a function with the mark `@attack`, found in attacks_*.py; `Scripts/attack` runs them.
+An attack is a function with the mark `@attack`, found in attacks_*.py; `Scripts/campaign attack` runs them.
 One that ends without an exception has only been carried out: whether the server minds is for the
 runner to see. An attack raises AssertionError where an answer is plainly wrong.
 """

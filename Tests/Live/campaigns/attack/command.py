@@ -13,11 +13,11 @@ goes on all the time. At the end
   - the process is the same, its log shows no crash, and a restart finds the same tree
 
 examples:
-  Scripts/attack                              all of it, on the release build: a few minutes
-  Scripts/attack --quick                      less of each, under 45 s
-  Scripts/attack --only watches --rounds 5    one attack, again and again: does memory grow?
-  Scripts/attack --server '/tmp/aviary server {cfg}'
-  Scripts/attack --server apache              its memory is the JVM's, and not checked
+  Scripts/campaign attack                              all of it, on the release build: a few minutes
+  Scripts/campaign attack --quick                      less of each, under 45 s
+  Scripts/campaign attack --only watches --rounds 5    one attack, again and again: does memory grow?
+  Scripts/campaign attack --server '/tmp/aviary server {cfg}'
+  Scripts/campaign attack --server apache              its memory is the JVM's, and not checked
 """
 import argparse
 import hashlib

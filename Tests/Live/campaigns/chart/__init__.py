@@ -1,1 +1,1 @@
-"""The Helm chart under random changes and faults, behind Scripts/chart-faults."""
+"""The Helm chart under random changes and faults, behind Scripts/campaign chart-faults."""

@@ -22,8 +22,8 @@ shrunk an ensemble that was down: it restores the number of pods, and shrinks ag
 The seed determines a run's choices, but not its timing. On a violation the exit status is 1.
 
 examples:
-  Scripts/chart-faults                       an hour
-  Scripts/chart-faults --seed 7 --minutes 0  one run
+  Scripts/campaign chart-faults                       an hour
+  Scripts/campaign chart-faults --seed 7 --minutes 0  one run
 """
 
 import argparse

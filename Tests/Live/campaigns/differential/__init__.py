@@ -1,1 +1,1 @@
-"""The same random pipelines at Aviary and at Apache ZooKeeper. For Scripts/differential."""
+"""The same random pipelines at Aviary and at Apache ZooKeeper. For Scripts/campaign differential."""

@@ -1,1 +1,1 @@
-"""Scripts/histories: ensembles whose members start with different data."""
+"""Scripts/campaign histories: ensembles whose members start with different data."""

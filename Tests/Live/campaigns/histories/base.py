@@ -1,4 +1,4 @@
-"""The data that members start with in Scripts/histories. It is created once for each size."""
+"""The data that members start with in Scripts/campaign histories. It is created once for each size."""
 import random
 import shutil
 import struct

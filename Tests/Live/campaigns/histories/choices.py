@@ -1,4 +1,4 @@
-"""The random choices of a run of Scripts/histories. They depend on its seed alone."""
+"""The random choices of a run of Scripts/campaign histories. They depend on its seed alone."""
 import random
 
 GROWTH, LOSS = 'growth', 'loss'

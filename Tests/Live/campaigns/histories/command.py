@@ -23,11 +23,11 @@ The seed determines a run's choices, but not its exact timing. On a violation th
 directory with each member's data, log and zoo.cfg is kept; events.log in it has the sequence of events.
 
 examples:
-  Scripts/histories                                  20 runs of each kind
-  Scripts/histories --count 200 --kinds growth
-  Scripts/histories --seed 17 --count 1 --kinds loss --keep
-  Scripts/histories --nodes 1000000                  slow starts
-  Scripts/histories --server '/tmp/aviary server {cfg}'
+  Scripts/campaign histories                                  20 runs of each kind
+  Scripts/campaign histories --count 200 --kinds growth
+  Scripts/campaign histories --seed 17 --count 1 --kinds loss --keep
+  Scripts/campaign histories --nodes 1000000                  slow starts
+  Scripts/campaign histories --server '/tmp/aviary server {cfg}'
 """
 import argparse
 import os

@@ -1,4 +1,4 @@
-"""What Scripts/histories checks once each member serves or has logged why it doesn't."""
+"""What Scripts/campaign histories checks once each member serves or has logged why it doesn't."""
 import re
 
 import harness

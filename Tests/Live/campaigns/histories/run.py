@@ -1,4 +1,4 @@
-"""One run of Scripts/histories: starts an ensemble whose members have different data."""
+"""One run of Scripts/campaign histories: starts an ensemble whose members have different data."""
 import math
 import re
 import time

@@ -1,4 +1,4 @@
-"""The runs of Scripts/histories, one after the other, and what they come to."""
+"""The runs of Scripts/campaign histories, one after the other, and what they come to."""
 import pathlib
 import shutil
 import statistics

@@ -48,7 +48,7 @@ def compare(event, is_quick):
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="Scripts/large-and-slow", description=__doc__)
+    parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", action="append", choices=EVENTS, help="run this event; may be repeated")
     parser.add_argument("--quick", action="store_true", help="write much less, to try the script")
     options = parser.parse_args()
@@ -62,7 +62,7 @@ def main():
             results = [compare(event, options.quick) for event in events if event != BACKGROUND_EVENT]
             results += [future.result() for future in background]
     except unittest.SkipTest as reason:
-        print(f"SKIPPED Scripts/large-and-slow ({reason})")
+        print(f"SKIPPED Scripts/campaign large-and-slow ({reason})")
         return
     print(f"{results.count(True)} passed, {results.count(False)} failed")
     sys.exit(0 if all(results) else 1)

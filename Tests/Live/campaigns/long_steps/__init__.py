@@ -1,1 +1,1 @@
-"""Work that grows with the data, beside quiet clients. For Scripts/long-steps."""
+"""Work that grows with the data, beside quiet clients. For Scripts/campaign long-steps."""

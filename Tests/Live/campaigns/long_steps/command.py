@@ -6,8 +6,8 @@ server's other threads, so run this on an idle machine. Servers have their defau
 The exit status is 1 if there was an election, a client was dropped, or work was left undone. Times do not count.
 
 examples:
-  Scripts/long-steps                            one server with a million nodes or watches
-  Scripts/long-steps --members 3 --factor 10    no election at ten times that size
+  Scripts/campaign long-steps                            one server with a million nodes or watches
+  Scripts/campaign long-steps --members 3 --factor 10    no election at ten times that size
 """
 
 import argparse

@@ -1,1 +1,1 @@
-"""Scripts/fault-matrix: the example programs under each fault."""
+"""Scripts/campaign fault-matrix: the example programs under each fault."""

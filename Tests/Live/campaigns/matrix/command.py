@@ -6,10 +6,10 @@ tells which systems bore which fault. On a failure the exit status is 1, and the
 processes is kept.
 
 examples:
-  Scripts/fault-matrix                                     all faults on all systems
-  Scripts/fault-matrix --systems Broker,Helix --faults 'client paused,leader killed'
-  AVIARY_TIMEOUT=8 Scripts/fault-matrix                    sessions of 8 s instead of 3, on a busy machine
-  Scripts/fault-matrix --server '/tmp/aviary server {cfg}'
+  Scripts/campaign fault-matrix                                     all faults on all systems
+  Scripts/campaign fault-matrix --systems Broker,Helix --faults 'client paused,leader killed'
+  AVIARY_TIMEOUT=8 Scripts/campaign fault-matrix                    sessions of 8 s instead of 3, on a busy machine
+  Scripts/campaign fault-matrix --server '/tmp/aviary server {cfg}'
 """
 import argparse
 import os

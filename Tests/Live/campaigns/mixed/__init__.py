@@ -1,1 +1,1 @@
-"""Scripts/mixed: failovers in ensembles of Aviary and Apache ZooKeeper."""
+"""Scripts/campaign mixed: failovers in ensembles of Aviary and Apache ZooKeeper."""

@@ -22,9 +22,9 @@ the members' data and logs is kept then. Rejoins in a control are only printed: 
 new leader of Apache ZooKeeper 3.8.0 sometimes times out while it waits for a quorum.
 
 examples:
-  ZOOKEEPER_JARS=~/apache-zookeeper-3.9.5-bin/lib Scripts/mixed
-  Scripts/mixed --kills 100 --reconfig off --only aviary,apache,aviary
-  Scripts/mixed --server '/tmp/aviary server {cfg}'
+  ZOOKEEPER_JARS=~/apache-zookeeper-3.9.5-bin/lib Scripts/campaign mixed
+  Scripts/campaign mixed --kills 100 --reconfig off --only aviary,apache,aviary
+  Scripts/campaign mixed --server '/tmp/aviary server {cfg}'
 """
 import argparse
 import os

@@ -1,4 +1,4 @@
-"""One ensemble of Scripts/mixed. Its leader is killed repeatedly while clients write on an overloaded
+"""One ensemble of Scripts/campaign mixed. Its leader is killed repeatedly while clients write on an overloaded
 machine."""
 import contextlib
 import math

@@ -1,1 +1,1 @@
-"""Three copies of the manual's service under faults: Scripts/service-faults."""
+"""Three copies of the manual's service under faults: Scripts/campaign service-faults."""

@@ -16,8 +16,8 @@ letter, or leave it uncounted. The lead may move only if it was broken or its se
 The exit status is 1 after a violation, and the directory with all logs is kept.
 
 examples:
-  Scripts/service-faults
-  Scripts/service-faults --only aviary --kills 10 --seed 7
+  Scripts/campaign service-faults
+  Scripts/campaign service-faults --only aviary --kills 10 --seed 7
 """
 import argparse
 import collections

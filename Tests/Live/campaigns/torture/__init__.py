@@ -1,1 +1,1 @@
-"""Scripts/torture: an ensemble under random faults."""
+"""Scripts/campaign torture: an ensemble under random faults."""

@@ -10,7 +10,7 @@ import collections
 from campaigns.torture.history import FAILED, OK, UNKNOWN, Event, Violation
 
 MOST_VIOLATIONS = 5
-# Of all violations that a run of Scripts/torture can tell of.
+# Of all violations that a run of Scripts/campaign torture can tell of.
 NAMES = {'write order', 'registers', 'versions', 'synced reads', 'reply order', 'session order', 'session values',
          'watches', 'ended sessions', 'sequences', 'in step', 'agreement', 'processes', 'clients'}
 

@@ -32,12 +32,12 @@ violations.txt and history.txt is kept. Where to look: the zxids in the account 
 and `aviary log` shows which member has which transaction.
 
 examples:
-  Scripts/torture                              3 servers for 15 minutes
-  Scripts/torture --quick --seed 7             about 50 s
-  Scripts/torture --servers 5 --seconds 3600 --clients 16
-  Scripts/torture --apache 1                   one of the 3 is Apache ZooKeeper 3.8.0
-  Scripts/torture --apache 3 --quick           what Apache itself does here
-  Scripts/torture --server '/tmp/aviary server {cfg}'
+  Scripts/campaign torture                              3 servers for 15 minutes
+  Scripts/campaign torture --quick --seed 7             about 50 s
+  Scripts/campaign torture --servers 5 --seconds 3600 --clients 16
+  Scripts/campaign torture --apache 1                   one of the 3 is Apache ZooKeeper 3.8.0
+  Scripts/campaign torture --apache 3 --quick           what Apache itself does here
+  Scripts/campaign torture --server '/tmp/aviary server {cfg}'
 """
 import argparse
 import gc

@@ -1,4 +1,4 @@
-"""What a run of Scripts/torture tells at its end."""
+"""What a run of Scripts/campaign torture tells at its end."""
 import collections
 import json
 

@@ -1,4 +1,4 @@
-"""One run of Scripts/torture: storms of faults and quiet phases in turn, under load."""
+"""One run of Scripts/campaign torture: storms of faults and quiet phases in turn, under load."""
 import os
 import pathlib
 import random

@@ -106,7 +106,7 @@ class Passwords:
 
 class ThreePods(Voters, Passwords, variants.Plain):
     def test_an_empty_pod_with_a_new_password_joins_a_terminating_leader(self) -> None:
-        """Guards against the outage of `Scripts/chart-faults --seed 157821`."""
+        """Guards against the outage of `Scripts/campaign chart-faults --seed 157821`."""
         self.install_with_secret()
         leader = self.workload.leader()
         lost = next(ordinal for ordinal in range(3) if self.pod(ordinal) is not leader)

@@ -1,4 +1,4 @@
-"""A few seeds of Scripts/differential: whatever Apache completes, Aviary completes with the same replies."""
+"""A few seeds of Scripts/campaign differential: whatever Apache completes, Aviary completes with the same replies."""
 
 import struct
 import unittest

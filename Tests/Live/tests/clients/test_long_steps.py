@@ -1,4 +1,7 @@
-"""Work that grows with the data is completed without an election or a dropped client. Scripts/long-steps times it."""
+"""Work that grows with the data is completed without an election or a dropped client.
+
+Scripts/campaign long-steps times it.
+"""
 
 import unittest
 

@@ -1,4 +1,4 @@
-"""A short form of `Scripts/service-faults`, and tests of its checker."""
+"""A short form of `Scripts/campaign service-faults`, and tests of its checker."""
 import collections
 import dataclasses
 import pathlib

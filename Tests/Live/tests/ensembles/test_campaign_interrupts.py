@@ -20,10 +20,10 @@ def restore_sigint():
 @needs_kazoo
 class Interrupts(unittest.TestCase):
 
-    def assert_exits_with_130(self, script, *arguments):
+    def assert_exits_with_130(self, name, *arguments):
         with tempfile.TemporaryDirectory() as folder:
             campaign = subprocess.run(
-                [harness.ROOT / "Scripts" / script, "--server", INTERRUPTER, *arguments], check=False, text=True,
+                [harness.ROOT / "Scripts/campaign", name, "--server", INTERRUPTER, *arguments], check=False, text=True,
                 capture_output=True, env={**os.environ, "TMPDIR": folder}, preexec_fn=restore_sigint)
         self.assertIn("interrupted", campaign.stdout, campaign.stderr)
         self.assertEqual(campaign.returncode, 130, campaign.stderr)

@@ -142,7 +142,7 @@ class Mixed(GoesOn):
 @needs_apache
 @unittest.skipIf(harness.is_apache(), 'these are about ensembles of both')
 class Failover(unittest.TestCase):
-    """A few of the failovers of Scripts/mixed."""
+    """A few of the failovers of Scripts/campaign mixed."""
 
     def fails_over(self, *kinds):
         for has_reconfig in (True, False):

@@ -1,4 +1,4 @@
-"""Starts of ensembles whose members have different data. Scripts/histories runs more of them."""
+"""Starts of ensembles whose members have different data. Scripts/campaign histories runs more of them."""
 import unittest
 
 import harness

@@ -1,4 +1,7 @@
-"""How Scripts/mixed counts rejoins, with a scripted log: a real follower cannot rejoin between two given reads."""
+"""How Scripts/campaign mixed counts rejoins, with a scripted log.
+
+A real follower cannot rejoin between two given reads.
+"""
 import unittest
 from unittest import mock
 

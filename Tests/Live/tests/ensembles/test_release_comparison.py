@@ -89,8 +89,8 @@ class Sites(unittest.TestCase):
             worse = pathlib.Path(name, "aviary")
             worse.write_text(f'#!/bin/sh\n[ "$1 $#" != "config 3" ] || exit 2\nexec "{program}" "$@"\n')
             worse.chmod(0o755)
-            run = subprocess.run([harness.ROOT / "Scripts/compare", program, "no_admin_port", "--current", worse],
-                                 capture_output=True, text=True, check=False)
+            command = [harness.ROOT / "Scripts/campaign", "compare", program, "no_admin_port", "--current", worse]
+            run = subprocess.run(command, capture_output=True, text=True, check=False)
         if skipped := re.search(r"(?m)^SKIPPED (.*)", run.stdout):
             self.skipTest(skipped[1])
 

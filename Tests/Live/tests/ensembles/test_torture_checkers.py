@@ -1,4 +1,4 @@
-"""The checkers of Scripts/torture find what they are for: hand-made histories, each with one thing
+"""The checkers of Scripts/campaign torture find what they are for: hand-made histories, each with one thing
 wrong, and others with nothing wrong."""
 import random
 import unittest

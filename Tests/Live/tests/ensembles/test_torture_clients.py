@@ -1,4 +1,4 @@
-"""The clients of Scripts/torture notice replies in disorder, and its report finds the time without a write."""
+"""The clients of Scripts/campaign torture notice replies in disorder, and its report finds the time without a write."""
 import struct
 import unittest
 

@@ -1,4 +1,4 @@
-"""A few cells of the fault matrix; `Scripts/fault-matrix` runs all."""
+"""A few cells of the fault matrix; `Scripts/campaign fault-matrix` runs all."""
 import os
 import random
 import unittest
