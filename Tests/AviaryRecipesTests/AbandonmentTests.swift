@@ -28,7 +28,7 @@ struct AbandonmentTests {
             "block",
             { zk in
                 let leases = BlockLeases(zk, at: "/a/n")
-                try await leases.giveBack(try await leases.take(from: 0..<1))
+                try await leases.release(try await leases.take(from: 0..<1))
             }
         ),
         (

@@ -33,7 +33,7 @@ public struct Participant: Sendable {
         let earlier = try await zk.withRetries {
             try await zk.exists(cluster.currentStates(of: name) / session)
         }
-        guard earlier == nil else { throw SessionGuard.Loss.graceOver }
+        guard earlier == nil else { throw SessionGuard.Loss.graceExpired }
         let record = try Codec<Record>.json.encode(cluster.liveRecord(name))
         // Gone when this process is, and its partitions get other leaders.
         let live = ExclusiveClaim(zk, at: cluster.liveInstances / name)
@@ -52,7 +52,7 @@ public struct Participant: Sendable {
         } catch RecipeError.lockLost(let reason?) where reason.code == .sessionExpired {
             throw SessionGuard.Loss.sessionOver(reason)
         } catch RecipeError.lockLost {
-            throw SessionGuard.Loss.graceOver
+            throw SessionGuard.Loss.graceExpired
         }
     }
 

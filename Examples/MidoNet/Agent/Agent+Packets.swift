@@ -167,7 +167,7 @@ extension Agent {
         for key in tunnelKeys.filter({ $0.value.end <= now }).keys { tunnelKeys[key] = nil }
         for (outside, leaser) in natPorts.filter({ connections[$0.key.reply] == nil }) {
             natPorts[outside] = nil
-            await leaser.giveBack(outside.packet.source.port, to: outside.packet.destination)
+            await leaser.release(outside.packet.source.port, to: outside.packet.destination)
         }
     }
 }

@@ -74,7 +74,7 @@ struct Run: AsyncParsableCommand {
         } catch let loss as SessionGuard.Loss {
             say("the others have taken this agent for dead: \(loss)")
             // MidoNet's 7453 and 7454, as a shell sees them.
-            throw ExitCode(loss == .graceOver ? 29 : 30)
+            throw ExitCode(loss == .graceExpired ? 29 : 30)
         } catch Agent.Failure.hostTaken(let host) {
             say("another agent runs for \(host); end it, or take another name")
             throw ExitCode(1)

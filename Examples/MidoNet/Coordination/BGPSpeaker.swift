@@ -46,7 +46,7 @@ struct BGPSpeaker {
                             }
                         }
                     }
-                } catch SessionGuard.Loss.graceOver {
+                } catch SessionGuard.Loss.graceExpired {
                     try await zk.waitUntilConnected()
                     pause = .zero
                 }

@@ -65,17 +65,17 @@ public actor PortLeaser {
             do {
                 let result = try await withThrowingTaskGroup(of: Result.self) { group in
                     group.addTask {
-                        while true { try await leaser.giveBackIdleBlocks(after: idle) }
+                        while true { try await leaser.releaseIdleBlocks(after: idle) }
                     }
                     group.addTask { try await body(leaser) }
                     defer { group.cancelAll() }
                     guard let result = try await group.next() else { throw CancellationError() }
                     return result
                 }
-                try await leaser.giveBackAll()
+                try await leaser.releaseAll()
                 return result
             } catch {
-                try await leaser.giveBackAll()
+                try await leaser.releaseAll()
                 throw error
             }
         }
@@ -83,7 +83,7 @@ public actor PortLeaser {
 
     /// A port for a new flow. Waits only where another block is needed.
     ///
-    /// - Throws: `BlockLeases.NoneFree` if other hosts have all the rest, `RecipeError.lockLost` if they
+    /// - Throws: `BlockLeases.Exhausted` if other hosts have all the rest, `RecipeError.lockLost` if they
     ///   may have the blocks of this one too.
     public func takePort(to destination: Endpoint) async throws -> Int {
         while true {
@@ -96,7 +96,7 @@ public actor PortLeaser {
     }
 
     /// Ends a flow.
-    public func giveBack(_ port: Int, to destination: Endpoint) {
+    public func release(_ port: Int, to destination: Endpoint) {
         let block = port / Self.blockSize
         blocks[block]?.used[destination]?.remove(port % Self.blockSize)
         if blocks[block]?.used[destination]?.isEmpty == true {
@@ -126,7 +126,7 @@ public actor PortLeaser {
         lastUsed = lease.block
     }
 
-    private func giveBackIdleBlocks(after idle: Duration) async throws {
+    private func releaseIdleBlocks(after idle: Duration) async throws {
         try await Task.sleep(for: idle / 5)
         for number in Array(blocks.keys) {
             // Looked up afresh: a flow may have begun while the previous block was returned.
@@ -137,7 +137,7 @@ public actor PortLeaser {
         }
     }
 
-    private func giveBackAll() async throws {
+    private func releaseAll() async throws {
         // One that is on its way is to be given back too.
         _ = await arrival?.result
         for block in blocks.values { try await leases.release(block.lease) }

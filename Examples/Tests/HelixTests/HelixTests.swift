@@ -191,7 +191,7 @@ struct HelixTests {
                 await #expect(throws: SessionGuard.Loss.graceExpired) { try await run.value }
                 #expect(states.withLock { $0 } == [.standby, .leader, .standby, .offline])
                 // The session cannot take part again.
-                await #expect(throws: SessionGuard.Loss.graceOver) {
+                await #expect(throws: SessionGuard.Loss.graceExpired) {
                     try await participant.run { _, _, _ in }
                 }
             }

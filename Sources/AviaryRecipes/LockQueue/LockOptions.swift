@@ -5,13 +5,10 @@ public struct LockOptions: Sendable {
     /// How a running body is affected when its session's connection is lost.
     public enum Suspension: Sendable {
         /// The body continues as long as the lock can be confirmed in time, across reconnects.
-        case goOn
+        case `continue`
         /// The body is cancelled, as with Curator's latch: the lock is lost whenever a server
         /// restarts.
         case cancel
-
-        /// Another name for ``goOn``.
-        public static var `continue`: Suspension { .goOn }
     }
 
     /// How missing parents of the lock's nodes are created.
@@ -24,7 +21,7 @@ public struct LockOptions: Sendable {
     public var acl: [ACL]
 
     public init(
-        parents: Parents = .container, whenSuspended: Suspension = .goOn, data: String? = nil,
+        parents: Parents = .container, whenSuspended: Suspension = .continue, data: String? = nil,
         acl: [ACL] = ACL.clientDefault
     ) {
         self.parents = parents

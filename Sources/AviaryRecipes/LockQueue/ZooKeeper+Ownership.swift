@@ -124,7 +124,7 @@ extension ZooKeeper {
         }
         let hold = Hold(ticket, in: LockQueue(self, node.path, .mutex, .curator, LockOptions()))
         var hasSucceeded = false
-        return try await hold.keep(.goOn) {
+        return try await hold.keep(.continue) {
             let result = try await hold.begin(body)
             hasSucceeded = true
             return result

@@ -21,11 +21,8 @@ public struct BlockLeases: Sendable {
         let czxid: Zxid
     }
 
-    /// Another name for ``NoneFree``.
-    public typealias Exhausted = NoneFree
-
     /// All requested blocks are taken.
-    public struct NoneFree: Error, Hashable {
+    public struct Exhausted: Error, Hashable {
         public let path: Path
 
         public init(path: Path) {
@@ -43,7 +40,7 @@ public struct BlockLeases: Sendable {
 
     /// Leases one of these blocks.
     ///
-    /// - Throws: ``NoneFree``, or the client's error.
+    /// - Throws: ``Exhausted``, or the client's error.
     public func take(from blocks: Range<Int>) async throws -> Lease {
         while true {
             let block = try await find(in: blocks)
@@ -61,9 +58,6 @@ public struct BlockLeases: Sendable {
     public func release(_ lease: Lease) async throws(ClientError) {
         try await zk.release(lease.node, czxid: lease.czxid)
     }
-
-    /// Another name for ``release(_:)``.
-    public func giveBack(_ lease: Lease) async throws(ClientError) { try await release(lease) }
 
     private func find(in blocks: Range<Int>) async throws -> Int {
         // An unreadable block counts as taken.
@@ -85,7 +79,7 @@ public struct BlockLeases: Sendable {
             $0.1?.numChildren ?? 0 == 0 && !denied.contains(path / "\($0.0)")
         }
         let oldest = free.min { ($0.1?.pzxid ?? .zero) < ($1.1?.pzxid ?? .zero) }
-        guard let oldest else { throw NoneFree(path: path) }
+        guard let oldest else { throw Exhausted(path: path) }
         return oldest.0
     }
 

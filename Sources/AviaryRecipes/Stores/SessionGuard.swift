@@ -10,12 +10,9 @@ public struct SessionGuard: Sendable {
     /// The reason why the work was ended.
     public enum Loss: Error, Hashable {
         /// There was no connection for the whole grace period. The session may still exist.
-        case graceOver
+        case graceExpired
         /// The session has ended, and its ephemeral nodes and watches are gone.
         case sessionOver(ClientError)
-
-        /// Another name for ``graceOver``.
-        public static var graceExpired: Loss { .graceOver }
     }
 
     private let zk: ZooKeeper
@@ -64,7 +61,7 @@ public struct SessionGuard: Sendable {
             } catch {
                 switch error.code {
                 case .cancelled: return
-                case .timedOut: throw Loss.graceOver
+                case .timedOut: throw Loss.graceExpired
                 default: throw Loss.sessionOver(error)
                 }
             }

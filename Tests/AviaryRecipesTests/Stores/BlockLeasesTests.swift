@@ -14,12 +14,12 @@ struct BlockLeasesTests {
             for _ in 0..<2 { leases.append(try await ours.take(from: 1..<4)) }
             let last = try await theirs.take(from: 1..<4)
             #expect(Set(leases.map(\.block) + [last.block]) == [1, 2, 3])
-            await #expect(throws: BlockLeases.NoneFree(path: "/nat/router/10.0.0.1")) {
+            await #expect(throws: BlockLeases.Exhausted(path: "/nat/router/10.0.0.1")) {
                 try await ours.take(from: 1..<4)
             }
             #expect(try await ours.removeIfUnused() == false)
-            try await ours.giveBack(leases[1])
-            try await ours.giveBack(leases[0])
+            try await ours.release(leases[1])
+            try await ours.release(leases[0])
             #expect(try await theirs.take(from: 1..<4).block == leases[1].block)
             #expect(try await theirs.take(from: 1..<4).block == leases[0].block)
             try await server.expireSession(other.sessionID)

@@ -29,8 +29,8 @@ extension Recipe {
                         try await trial.pause(upTo: 500)
                         expectOwner(zk, of: lease.node, trial)
                         leased.value.remove(lease.block)
-                        for _ in 0...trial.below(2) { try await blocks.giveBack(lease) }
-                    } catch is BlockLeases.NoneFree {
+                        for _ in 0...trial.below(2) { try await blocks.release(lease) }
+                    } catch is BlockLeases.Exhausted {
                         try await trial.pause(upTo: 300)
                     }
                 }

@@ -43,7 +43,7 @@ extension Recipe {
         name: "reconnecting", faults: .scripted, nodesLeft: 5
     ) { trial in
         try await trial.withMembers { number, zk in
-            let options = LockOptions(whenSuspended: number == 0 ? .cancel : .goOn)
+            let options = LockOptions(whenSuspended: number == 0 ? .cancel : .continue)
             do {
                 try await Lock(zk, at: Trial.path / "\(number)", options: options).withLock {
                     grant in

@@ -63,7 +63,7 @@ extension Recipe {
             try await Task.sleep(for: grace * 2)
             try await trial.withMemberCutOff(0) {
                 await trial.expect(
-                    throws: SessionGuard.Loss.graceOver, after: grace...grace * 1.01, "the guard"
+                    throws: SessionGuard.Loss.graceExpired, after: grace...grace * 1.01, "the guard"
                 ) { try await task.value }
             }
             try await zk.waitUntilConnected()

@@ -102,7 +102,7 @@ struct ExclusiveResourcesTests {
                 do {
                     let port = try await leaser.takePort(to: flow)
                     history.act(on: "block", owner)
-                    await leaser.giveBack(port, to: flow)
+                    await leaser.release(port, to: flow)
                 } catch is BlockLeases.Exhausted {}
                 try await Task.sleep(for: .milliseconds(20))
             }

@@ -29,7 +29,7 @@ private final class Flows: Sendable {
             guard step % 4 == 0 else { continue }
             let old = own.remove(at: step * 7 % own.count)
             all.withLock { _ = $0.remove(old) }
-            await leaser.giveBack(old.port, to: old.destination)
+            await leaser.release(old.port, to: old.destination)
         }
     }
 }
@@ -86,7 +86,7 @@ struct PortLeaserTests {
             #expect(ports == Set(65...757))
             #expect(try await takenBlocks(hosts[0].zk).count == 11)
             for host in hosts {
-                await #expect(throws: BlockLeases.NoneFree.self) {
+                await #expect(throws: BlockLeases.Exhausted.self) {
                     try await host.part.takePort(to: web)
                 }
             }
@@ -98,7 +98,7 @@ struct PortLeaserTests {
     @Test func `a failed host's blocks become available to other hosts`() async throws {
         try await withLeasers(2, ports: 64...127) { server, hosts in
             _ = try await hosts[0].part.takePort(to: web)
-            await #expect(throws: BlockLeases.NoneFree.self) {
+            await #expect(throws: BlockLeases.Exhausted.self) {
                 try await hosts[1].part.takePort(to: web)
             }
             try await server.expireSession(hosts[0].zk.sessionID)
@@ -114,7 +114,7 @@ struct PortLeaserTests {
     @Test func `an idle block stays leased until the idle timeout`() async throws {
         try await withLeasers(1, ports: 64...127) { server, hosts in
             let (zk, leaser) = hosts[0]
-            await leaser.giveBack(try await leaser.takePort(to: web), to: web)
+            await leaser.release(try await leaser.takePort(to: web), to: web)
             try await server.withSessionCutOff(zk.sessionID) {
                 try await eventually("it is noticed") { !zk.state.isConnected }
                 // Nobody is asked.
@@ -123,7 +123,7 @@ struct PortLeaserTests {
         }
         try await withLeasers(1, ports: 64...127, idle: .milliseconds(50)) { _, hosts in
             let (zk, leaser) = hosts[0]
-            await leaser.giveBack(try await leaser.takePort(to: web), to: web)
+            await leaser.release(try await leaser.takePort(to: web), to: web)
             try await eventually("it is free") { try await takenBlocks(zk).isEmpty }
             _ = try await leaser.takePort(to: web)
         }
@@ -135,7 +135,7 @@ struct PortLeaserTests {
             let nat: Path = "/midonet/nat"
             try await Fleet.withHosts(2, server.connectString) { zk, _ in
                 let unused = BlockLeases(zk, at: nat / "r1" / "203.0.113.2")
-                try await unused.giveBack(try await unused.take(from: 0..<8))
+                try await unused.release(try await unused.take(from: 0..<8))
                 try await BlockRecycler(zk: zk, root: "/midonet", period: .milliseconds(100)).run()
             } _: { sessions in
                 try await eventually("one address is left") {
