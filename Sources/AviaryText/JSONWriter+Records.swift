@@ -29,12 +29,8 @@ extension JSONWriter {
     package mutating func add(data: [UInt8]?, withBytes: Bool) {
         add("dataLength", data?.count ?? 0)
         guard withBytes else { return }
-        // Write the bytes under both keys. In the shell's output `data` holds plain text, so
-        // `base64` is the only key that has the same meaning in every tool.
-        let text = data.map { Base64.encode($0).bytes }
-        for key: StaticString in ["data", "base64"] {
-            if let text { add(key, unescaped: text) } else { addNull(key) }
-        }
+        guard let data else { return addNull("base64") }
+        add("base64", unescaped: Base64.encode(data).bytes)
     }
 
     /// Adds the data in base64, and also as a string if it is valid UTF-8.

@@ -19,7 +19,7 @@ struct LogCommand: ParsableCommand {
 
             With --json there is one object a line with file, offset, zxid, time, \
             timeMilliseconds, session, cxid, type, digest if the log has one, and as the type has \
-            them path, dataLength, data and base64 (both base64, with --data), version, acl, ephemeral, \
+            them path, dataLength, base64 (with --data), version, acl, ephemeral, \
             parentCversion, ttlMilliseconds, timeoutMilliseconds, ephemerals, error, refused, \
             operations. With --verify --json there is one object a file: directory, file, size, \
             contentEnd, transactions, firstZxid, lastZxid, firstTime, lastTime and findings \

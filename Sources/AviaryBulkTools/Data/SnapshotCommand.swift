@@ -18,7 +18,7 @@ struct SnapshotCommand: ParsableCommand {
 
             Prints a line for each node, children indented below their parent, in the order of \
             their names' bytes. With --json there is one object a line, parents first: path, \
-            dataLength, data and base64 (both base64, with --data), czxid, mzxid, pzxid, ctime, mtime, version, \
+            dataLength, base64 (with --data), czxid, mzxid, pzxid, ctime, mtime, version, \
             cversion, aversion, ephemeralOwner, numChildren as clients see them, kind \
             (persistent, ephemeral, container, ttl), ttlMilliseconds and acl.
 

@@ -67,6 +67,15 @@ class Lines(FeedCase):
         self.assertEqual([protected, closed], transactions(self.changes(server, "/app", "--after", multi["cursor"])))
         self.assertEqual(protected, json.loads(self.request(path="/app", after=multi["cursor"]).readline()))
 
+    def test_a_value_is_sent_once(self):
+        server = self.standalone()
+        server.client().create("/app", bytes(30_000))
+        cursor = self.changes(server, "/app")[-1]["cursor"]
+        overwrite(server, "/app", 1, b"x" * 30_000)
+        change = next(line for line in self.request(path="/app", after=cursor) if b"setData" in line)
+        self.assertEqual(b"x" * 30_000, base64.b64decode(json.loads(change)["base64"]))
+        self.assertLessEqual(len(change), 41_000)
+
     def test_the_nodes_show_their_kind(self):
         server = self.standalone("extendedTypesEnabled=true")
         bulk.complete(server.client(), [operations.create("/app", flags=operations.CONTAINER),

@@ -149,7 +149,7 @@ class ExitCodes(ToolCase):
 
     @staticmethod
     def as_expected(node, expected):
-        data = node['data']
+        data = node['base64']
         stat = {key: node[key] for key in ('version', 'cversion', 'aversion', 'ctime', 'mtime',
                                            'dataLength', 'numChildren')}
         stat |= {key: int(node[key], 16) for key in ('czxid', 'mzxid', 'pzxid', 'ephemeralOwner')}
@@ -303,7 +303,7 @@ class Backups(ToolCase):
 
     def tree(self, *words):
         nodes = self.lines('snapshot', *words, '--data')
-        return {node['path']: base64.b64decode(node['data']) for node in nodes
+        return {node['path']: base64.b64decode(node['base64']) for node in nodes
                 if node['path'].startswith('/w')}
 
     def test_a_backup_fails_unless_it_finds_the_log(self):
