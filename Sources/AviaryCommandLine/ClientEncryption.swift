@@ -20,14 +20,14 @@ package struct ClientEncryption: ParsableArguments {
     var clientDirectory: String?
 
     @Option(
-        name: [.customLong("ca"), .customLong("ca", withSingleDash: true)],
+        name: .customLong("ca"),
         help: ArgumentHelp(
             "Connect with TLS, and trust this CA. Defaults to AVIARY_CA.", valueName: "file"),
         completion: .file())
     var authorities: String?
 
     @Option(
-        name: [.customLong("cert"), .customLong("cert", withSingleDash: true)],
+        name: .customLong("cert"),
         help: ArgumentHelp(
             "Connect with TLS and this client certificate. Its private key is in the same file, in "
                 + "NAME.key beside NAME.crt, or in --key. Defaults to AVIARY_CERT.",

@@ -35,28 +35,17 @@ package struct ExportLine: Sendable {
         self.createdChildren = createdChildren
     }
 
-    /// - Parameters:
-    ///   - inBase64: use the format of version 0.1, which has no `format` member and puts base64 in
-    ///     `data`.
-    ///   - annotate: adds members that `import` ignores.
-    package func json(
-        inBase64: Bool = false, annotate: (inout JSONWriter) -> Void = { _ in }
-    ) -> [UInt8] {
+    /// - Parameter annotate: adds members that `import` ignores.
+    package func json(annotate: (inout JSONWriter) -> Void = { _ in }) -> [UInt8] {
         var json = JSONWriter()
         json.beginObject()
-        if !inBase64 { json.add("format", Self.format) }
+        json.add("format", Self.format)
         annotate(&json)
         json.add("path", path)
         json.add("kind", kind.rawValue)
         if let ttlMilliseconds { json.add("ttlMilliseconds", ttlMilliseconds) }
-        if !inBase64 {
-            if createdChildren > 0 { json.add("createdChildren", createdChildren) }
-            json.add(textOf: data)
-        } else if let data {
-            json.add("data", Base64.encode(data).description)
-        } else {
-            json.addNull("data")
-        }
+        if createdChildren > 0 { json.add("createdChildren", createdChildren) }
+        json.add(textOf: data)
         json.beginArray("acl")
         for entry in acl {
             json.add(

@@ -14,13 +14,17 @@ struct ExportedNodeTests {
 
     @Test(
         arguments: ["", "a\0b", "\u{feff}x", "\"\\\n\t\u{7f}", "🐦e\u{301}"].map { Array($0.utf8) }
-            + [[0xff, 0]], [false, true])
-    func `any data survives an export and an import`(data: [UInt8], inBase64: Bool) throws {
+            + [[0xff, 0]])
+    func `any data survives an export and an import`(data: [UInt8]) throws {
         #expect(try node(#"{"path":"/a","base64":"\#(Base64.encode(data))"}"#).data == data)
         let original = ExportLine(
             "/a", below: .root, owner: .none, data: data, acl: ACL.openToAll, createdChildren: 0)
-        let line = String(decoding: original.json(inBase64: inBase64), as: UTF8.self)
+        let line = String(decoding: original.json(), as: UTF8.self)
         #expect(try node(line).data == data)
+
+        let ofVersion01 =
+            #"{"path":"/a","kind":"persistent","data":"\#(Base64.encode(data))","acl":[["r","world","anyone"]]}"#
+        #expect(try node(ofVersion01).data == data)
     }
 
     @Test func `an identity may contain commas`() throws {

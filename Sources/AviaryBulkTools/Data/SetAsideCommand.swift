@@ -82,8 +82,6 @@ struct SetAsideCommand: ParsableCommand {
             output.line("\(dataDir) holds no data: a server would start empty there")
             return
         }
-        output.line(
-            output.good("a server \(dryRun ? "would begin" : "begins") with nothing in \(dataDir)"))
         output.line("  last zxid  \(aside.lastZxid)")
         for move in aside.moves {
             output.line("  \(dryRun ? "would move" : "moved     ") \(move.from)")

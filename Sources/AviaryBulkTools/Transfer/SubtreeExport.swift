@@ -8,7 +8,7 @@ package struct SubtreeExport {
     /// The number of ACLs that lack a password hash.
     package private(set) var maskedCount = 0
 
-    package init(of top: Path, inBase64: Bool, _ zk: ZooKeeper) async throws(ClientError) {
+    package init(of top: Path, _ zk: ZooKeeper) async throws(ClientError) {
         // The system nodes under /zookeeper cannot be imported.
         let paths = try await TreeWalk.paths(zk, top).filter {
             top != .root || !$0.isWithin("/zookeeper")
@@ -29,7 +29,7 @@ package struct SubtreeExport {
                     known.path, below: top, owner: NodeOwner(rawValue: node.stat.ephemeralOwner),
                     data: node.isNull ? nil : node.data, acl: known.acl,
                     createdChildren: node.stat.createdChildren
-                ).json(inBase64: inBase64)
+                ).json()
                 nodeCount += 1
                 if known.acl.contains(where: \.isMasked) { maskedCount += 1 }
             })

@@ -9,16 +9,14 @@ extension Command {
     static let transferCommands = [export, importTree]
 
     private static let export = Command(
-        "export", "[--base64] path [file]",
+        "export", "path [file]",
         "Writes a node and all below it as JSON lines, for 'import'; ephemeral nodes are left out.",
-        options: [CommandOption("base64", "the format of version 0.1, with base64 in \"data\"")],
         minimumArguments: 1, usedArguments: 2
     ) { shell, invocation async throws(ShellError) in
         let top = try invocation.path(0)
         let export: SubtreeExport
         do throws(ClientError) {
-            export = try await SubtreeExport(
-                of: top, inBase64: invocation.has("base64"), shell.client)
+            export = try await SubtreeExport(of: top, shell.client)
         } catch {
             throw ShellError(error)
         }

@@ -35,13 +35,6 @@ class FirstCommands(unittest.TestCase):
         self.assertEqual(2, done.returncode)
         self.assertIn("Did you mean 'aviary ensemble remove'?", done.stderr)
 
-    def test_set_aside_names_the_data_directory_and_not_the_configuration(self):
-        server = harness.Server()
-        self.addCleanup(server.stop)
-        server.start().client().create("/a")
-        server.kill()
-        self.assertIn(f"with nothing in {server.data}\n", aviary("data", "set-aside", server.configuration).stdout)
-
     def test_set_aside_and_restore_end_with_their_success_unless_it_is_a_dry_run(self):
         server = harness.Server()
         self.addCleanup(server.stop)

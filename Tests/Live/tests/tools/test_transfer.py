@@ -40,17 +40,6 @@ class TransferCase(harness.ServerCase):
         return int(reply.body.text()[-10:])
 
 
-class Base64Format(TransferCase):
-
-    def test_it_is_that_of_the_first_release_and_can_be_imported(self):
-        self.client.create(self.path, b'test')
-        self.shell('export', '--base64', self.path, self.file)
-        self.assertEqual('{"path":"/","kind":"persistent","data":"dGVzdA==","acl":[["cdrwa","world","anyone"]]}\n',
-                         self.file.read_text())
-        self.shell('import', self.path + '-copy', self.file)
-        self.assertEqual('test\n', self.shell('get', self.path + '-copy').stdout)
-
-
 class ACLs(TransferCase):
 
     def write(self, acl, key='acl'):
