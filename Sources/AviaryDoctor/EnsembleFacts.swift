@@ -104,7 +104,7 @@ package struct EnsembleFacts: Sendable {
         }
         return "add \(missing.joined(separator: ",")) to 4lw.commands.whitelist"
             + (isAuthenticated && !needsDump
-                ? ", or log in as one of the administrators in zoo.cfg; servers after 0.5.0 accept that, and log why they refuse a login"
+                ? ", or log in as one of the administrators in zoo.cfg; a server logs why it refuses a login"
                 : "")
     }
 

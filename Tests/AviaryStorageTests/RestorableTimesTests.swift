@@ -180,18 +180,17 @@ struct RestorableTimesTests {
     }
 
     @Test
-    func `a status is read only when whole, and so is the time that an earlier release sends`() {
+    func `a status is read only when whole`() {
         var status = BackupStatus()
         (status.start, status.end, status.lastGap, status.damagedFiles, status.isShortened) = (
             1, 2, 3, 4, true
         )
         var input = ByteBuffer()
         var read: [BackupStatus] = []
-        for byte in Array(status.bytes.readableBytesView) + [0, 0, 0, 0, 0, 0, 0, 9] {
+        for byte in status.bytes.readableBytesView {
             input.writeInteger(byte)
             if let next = BackupStatus(from: &input) { read.append(next) }
         }
-        #expect(read.first == status)
-        #expect(read.map(\.end) == [2, 9])
+        #expect(read == [status])
     }
 }

@@ -70,8 +70,8 @@ enum SnapshotFetch {
         }
         throw StorageError(
             .failed,
-            "\(server) sent no snapshot; for Apache ZooKeeper or an older Aviary, run aviary backup "
-                + "on the server with its zoo.cfg")
+            "\(server) sent no snapshot; for Apache ZooKeeper, run aviary backup on the server "
+                + "with its zoo.cfg")
     }
 
     /// A broken connection is not treated as a failure here, because the snapshot's checksum shows later

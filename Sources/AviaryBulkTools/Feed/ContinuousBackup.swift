@@ -152,18 +152,11 @@ final class ContinuousBackup: FeedConsumer {
 
             status.end = 0
             if let history = state.history {
-                let confirmedAt = mark.confirmedMilliseconds.flatMap { $0 > 0 ? $0 : nil }
-                history.log.advance(to: next, confirmedAt: confirmedAt)
+                history.log.advance(to: next, confirmedAt: mark.confirmedMilliseconds)
                 try commit(history, isCurrent: mark.isCurrent)
                 status.end = history.log.completeUntil ?? 0
             }
-
-            // A server that confirms nothing expects only its own time back.
-            if mark.confirmedMilliseconds != nil {
-                connection.send(status.bytes)
-            } else if let time = mark.timeMilliseconds {
-                connection.send(ByteBuffer(integer: time))
-            }
+            connection.send(status.bytes)
         case .change, .error: throw FeedDecoder.Unreadable()
         }
         return true

@@ -19,7 +19,7 @@ struct FeedDecoder {
         let cursor: FeedCursor?
         let timeMilliseconds: Int64?
         let isCurrent: Bool
-        /// When the leader had nothing after the cursor; 0 if it has not said so. Nil from a 0.5.0 server.
+        /// When the leader had nothing after the cursor; nil if it has not said so.
         let confirmedMilliseconds: Int64?
     }
 
@@ -87,7 +87,7 @@ struct FeedDecoder {
             let progress = Progress(
                 cursor: line.cursor == nil ? nil : try cursor(line.cursor),
                 timeMilliseconds: line.timeMilliseconds, isCurrent: line.current == true,
-                confirmedMilliseconds: line.confirmedMilliseconds)
+                confirmedMilliseconds: line.confirmedMilliseconds.flatMap { $0 > 0 ? $0 : nil })
             return .progress(line: text, progress)
         case "error":
             let kind = line.error.flatMap(FeedError.Kind.init) ?? .behind

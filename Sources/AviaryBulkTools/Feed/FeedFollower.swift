@@ -151,7 +151,7 @@ struct FeedFollower {
         } catch WordFailure.login(let reason) {
             return .refused(FeedError(.forbidden, "\(host) \(reason)"), hasServed: hasServed)
         } catch WordFailure.connection(.closed) {
-            let advice = "; it may need TLS, or run Apache ZooKeeper or an earlier Aviary"
+            let advice = "; it may need TLS, or run Apache ZooKeeper"
             return .interrupted(
                 "closed the connection" + (hasServed ? "" : advice), hasServed: hasServed)
         } catch let failure as WordFailure {

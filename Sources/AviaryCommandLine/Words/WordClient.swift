@@ -57,8 +57,7 @@ package struct WordClient: Sendable {
         _ word: OwnWord, inner: String = "", _ query: (any Encodable)? = nil, at host: Host,
         silenceLimit: TimeAmount
     ) async throws(WordFailure) -> WordConnection {
-        var login = login
-        var connection = try await WordConnection.open(
+        let connection = try await WordConnection.open(
             host, over: transport, silenceLimit: silenceLimit, origins: origins)
         do {
             if let sasl { try await Self.logIn(sasl, at: host, on: connection) }
@@ -66,10 +65,8 @@ package struct WordClient: Sendable {
             connection.close()
             let failure = WordFailure(error, origins)
             guard failure == .connection(.closed) else { throw failure }
-            // Earlier releases hang up on SASL, and may answer without it.
-            connection = try await WordConnection.open(
-                host, over: transport, silenceLimit: silenceLimit, origins: origins)
-            (connection.lacksSASL, login.saslOmitted) = (true, true)
+            // Apache hangs up on `sasl`. The caller then gets no answer, as for any unknown word.
+            return connection
         }
         let arguments = jsonLine(Arguments(query: query, login: login))
         connection.send(ByteBuffer(string: "\(word.rawValue)\(inner) \(arguments)\n"))

@@ -10,8 +10,6 @@ package struct WordConnection: Sendable {
     /// A server that is silent for this long is given up.
     private let silenceLimit: TimeAmount
     let origins: LoginOrigins
-    /// Whether the server hung up on a SASL login, so that the word was sent without it.
-    package var lacksSASL = false
 
     package static func open(
         _ host: Host, over transport: Transport, silenceLimit: TimeAmount, origins: LoginOrigins
@@ -60,12 +58,7 @@ package struct WordConnection: Sendable {
     }
 
     /// The text to add to the server's refusal.
-    package var loginNote: String {
-        origins.all
-            + (lacksSASL
-                ? "; this server runs an earlier release, which takes only --auth or a certificate here"
-                : "")
-    }
+    package var loginNote: String { origins.all }
 
     package func close() { channel.close(promise: nil) }
 

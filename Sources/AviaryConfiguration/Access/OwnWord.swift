@@ -21,8 +21,8 @@ package enum OwnWord: String, CaseIterable, Sendable {
 package struct WordLogin: Codable, Sendable {
     /// As in `digest:super:secret`.
     package var auth: String?
-    /// Set by a command that left its SASL login out, because the server had hung up as earlier releases
-    /// do. A server that knows the field asks it to try again, instead of refusing it for good.
+    /// Set by the commands of 1.0 and 1.1 when they reconnect after a broken SASL login. The server asks
+    /// them to try again, since a refusal would end a continuous backup during a rolling upgrade.
     package var saslOmitted: Bool?
 
     package init(auth: String? = nil) { self.auth = auth }

@@ -12,7 +12,7 @@ struct AuditAuthor: Sendable {
 }
 
 /// Audit information appended after a transaction's digest, so that every member can write the
-/// transaction's audit lines. Apache and earlier releases ignore bytes after the digest.
+/// transaction's audit lines. Apache ignores bytes after the digest.
 struct AuditTag: Sendable {
     /// The process that is responsible for writing the audit lines.
     var writer: Int64

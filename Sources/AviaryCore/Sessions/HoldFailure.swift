@@ -20,8 +20,7 @@ package enum HoldFailure: String, Hashable, Sendable, CaseIterable {
         case .noLeader: "no leader was found in time"
         case .sessionTimeout: "its session timeout is too short to wait longer"
         case .diskFailed: "this member's disk has failed or is far behind"
-        case .unsupported:
-            "a member runs Apache or an earlier release, or has holdConnections=false"
+        case .unsupported: "a member runs Apache, or has holdConnections=false"
         case .snapshot: "this member has to replace its tree"
         case .readOnly: "read-only mode has begun or ended"
         case .connecting: "it was still connecting"

@@ -2,7 +2,7 @@ import AviaryWire
 
 extension DataTree {
     /// What a node is charged beside its name and data: as much as a loose one takes. Members compare
-    /// their limits in these units, and earlier releases need this much for every node.
+    /// their limits in these units.
     private static let bytesPerNode = 120
     /// The additional charge for an ephemeral, container or TTL node.
     private static let bytesPerOwner = 96

@@ -13,9 +13,9 @@ package enum MemberStatus: Sendable {
     case rejected(String)
 
     package static let words = ["srvr", "mntr", "conf", "cons", "dirs", "hash"]
-    /// `words` plus `wait`, which earlier releases lack.
+    /// `words` plus `wait`.
     static let allWords = words + [FourLetterWords.waitingWord]
-    /// Among the answers, the member's time in milliseconds since 1970. Earlier releases lack it.
+    /// Among the answers, the member's time in milliseconds since 1970.
     package static let timeKey = "time"
 }
 

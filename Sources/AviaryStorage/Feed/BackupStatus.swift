@@ -19,8 +19,7 @@ package struct BackupStatus: Hashable, Sendable {
 
     package init() {}
 
-    /// Reads a negated count and that many fields, or only `end`, as release 0.5.0 sends it. Returns nil if
-    /// more bytes are needed.
+    /// Reads a negated count and that many fields. Returns nil if more bytes are needed.
     package init?(from input: inout ByteBuffer) {
         guard let first = input.getInteger(at: input.readerIndex, as: Int64.self) else {
             return nil
@@ -28,7 +27,7 @@ package struct BackupStatus: Hashable, Sendable {
         let count = (-Self.maximumFields..<0).contains(first) ? Int(-first) : 0
         guard let fields = input.readSlice(length: 8 + 8 * count) else { return nil }
         func field(_ index: Int) -> Int64 { max(0, fields.getInteger(at: 8 * index) ?? 0) }
-        (end, start, lastGap) = (field(count == 0 ? 0 : 1), field(2), field(3))
+        (end, start, lastGap) = (field(1), field(2), field(3))
         (damagedFiles, isShortened, lastDivergence) = (field(4), field(5) != 0, field(6))
     }
 

@@ -15,7 +15,7 @@ package enum SelfContainedMark {
     private static let maximumLines = 4
 
     /// - Parameters:
-    ///   - remark: a second line, which earlier releases ignore.
+    ///   - remark: a second line.
     ///   - confirmation: a time at which the ensemble had nothing after a transaction. It needs a remark.
     package static func write<Files: FileSystem & ~Copyable>(
         upTo zxid: Zxid, remark: String? = nil, confirmation: Checkpoint? = nil,

@@ -117,24 +117,25 @@ struct ChartPrepareCommand: AsyncParsableCommand {
         try await job.reconfigure(before) { current in
             current.members.filter { pods.ids.contains($0.id) }
         } unless: { survey in
-            let kept = survey.voters.filter(pods.ids.contains)
-            guard kept.count > 1 || survey.voters.count == 1 || isForced && survey.hasAgents else {
-                let remedy = survey.hasAgents ? "set" : "first upgrade at this size, and then set"
-                throw ContainerError(
-                    "an ensemble cannot shrink to one pod, whose volume would be the only copy; keep "
-                        + "replicaCount at 3 or more, or \(remedy) rollout.force=true")
-            }
-            let absent = kept.filter { !survey.staying.contains($0) }
-            guard 2 * absent.count < kept.count else {
-                throw EnsembleRefusal(
-                    reason:
-                        "the pods that stay have no quorum; first repair \(survey.explain(absent))")
-            }
-            let agents = survey.serving.compactMap { survey[$0].agent }
-            if agents.allSatisfy({ $0.yieldsToHooks == true }) { return false }
-            if survey.isQuorum(kept.filter(survey.staying.contains)) { return true }
+            // The agents still have the longer list, so they would not remove the votes.
+            try checkShrink(to: pods, survey)
+            return false
+        }
+    }
+
+    private func checkShrink(to pods: PodList, _ survey: PodSurvey) throws {
+        let kept = survey.voters.filter(pods.ids.contains)
+        guard kept.count > 1 || survey.voters.count == 1 || isForced && survey.hasAgents else {
+            let remedy = survey.hasAgents ? "set" : "first upgrade at this size, and then set"
             throw ContainerError(
-                "pods of 0.4.0 cannot shrink this far safely; upgrade the image first")
+                "an ensemble cannot shrink to one pod, whose volume would be the only copy; keep "
+                    + "replicaCount at 3 or more, or \(remedy) rollout.force=true")
+        }
+
+        let absent = kept.filter { !survey.staying.contains($0) }
+        guard 2 * absent.count < kept.count else {
+            throw EnsembleRefusal(
+                reason: "the pods that stay have no quorum; first repair \(survey.explain(absent))")
         }
     }
 }

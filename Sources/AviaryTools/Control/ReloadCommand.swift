@@ -27,7 +27,7 @@ struct ReloadCommand: AsyncParsableCommand {
     @OptionGroup var connection: AuthenticatedServers
 
     func run() async throws {
-        let order = ServerOrder(word: .reload, alternative: "send the server SIGHUP")
+        let order = ServerOrder(word: .reload)
         try await order.send(with: ServerProbe(connection, arguments: servers)) { reply in
             let keys = (reply.restartKeys ?? []).joined(separator: ", ")
             return [keys.isEmpty ? "reloaded" : "reloaded; these keys need a restart: \(keys)"]

@@ -10,8 +10,6 @@ import AviaryWire
 struct ServerOrder {
     let word: OwnWord
     var query: (any Encodable & Sendable)?
-    /// What to do instead, on a server that does not know the word.
-    let alternative: String
 
     /// - Parameter describe: the lines for a server that has carried the order out.
     /// - Throws: an exit code if any server has not.
@@ -35,9 +33,7 @@ struct ServerOrder {
         do {
             return try await words.reply(to: word, query, at: host)
                 ?? WordReply(
-                    error:
-                        "closed the connection; check whether it needs TLS. With an earlier release, \(alternative)"
-                )
+                    error: "closed the connection; it may need TLS, or run Apache ZooKeeper")
         } catch {
             return WordReply(error: error.description)
         }

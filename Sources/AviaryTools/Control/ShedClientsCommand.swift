@@ -51,8 +51,7 @@ struct ShedClientsCommand: AsyncParsableCommand {
         if session ?? host == nil, probe.hosts.count > 1 {
             throw ToolExit.unusable("name the one member that is to lose this share of its clients")
         }
-        let order = ServerOrder(
-            word: .shed, query: query, alternative: "use /commands/shed on its admin port")
+        let order = ServerOrder(word: .shed, query: query)
         try await order.send(with: probe) {
             ["closed \(Words.count($0.connectionsShed ?? 0, "connection"))"]
         }

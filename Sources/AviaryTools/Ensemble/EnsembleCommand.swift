@@ -253,10 +253,10 @@ struct EnsembleTransferCommand: AsyncParsableCommand {
         abstract: "Make another member the leader, for example before maintenance.",
         discussion: """
             Aviary's leader steps down and stays a voter; that needs no reconfigEnabled. A leader of \
-            Apache or of an earlier release is demoted instead, and promoted again at once. If the \
-            command is interrupted in between, run it again.
+            Apache is demoted instead, and promoted again at once. If the command is interrupted in \
+            between, run it again.
 
-            To name the new leader, all voters must be Aviary servers of this release or a later one. \
+            To name the new leader, all voters must be Aviary servers. \
             The command first waits, up to --timeout, until that voter keeps up with the leader. If \
             it does not, the leader stays as it is.
             """)

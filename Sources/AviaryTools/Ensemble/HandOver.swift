@@ -13,8 +13,7 @@ import Zab
 /// A request applies only to the leader that it names, and only in the epoch in which it was
 /// written, so a leftover request has no effect.
 struct HandOver {
-    /// The leader runs an earlier release without hand-over, or this client may not create the
-    /// request.
+    /// The leader does not react to the request, or this client may not create it.
     struct Unsupported: Error {}
 
     /// The voter that the other voters should elect; nil if any voter may win.

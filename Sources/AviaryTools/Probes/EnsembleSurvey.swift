@@ -302,9 +302,7 @@ extension MemberFacts {
     /// A server without a quorum does not report its release.
     fileprivate var mayRelay: Bool {
         guard reach == .answers, source == .direct, now.mode != .standalone else { return false }
-        guard let release = now.server["Zookeeper version"] else { return true }
-        let predatesWord = release.contains("-aviary-0.") || release.contains("-aviary-1.0.0-rc.1,")
-        return release.contains("-aviary-") && !predatesWord
+        return now.server["Zookeeper version"]?.contains("-aviary-") ?? true
     }
 }
 

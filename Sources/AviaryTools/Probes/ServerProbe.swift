@@ -185,7 +185,7 @@ struct ServerProbe: Sendable {
                 return .problem("answers: \(answer.prefix(200).prefix { $0 != "\n" })")
             }
             return .problem(
-                "does not report its load: it runs an earlier release, needs TLS, or has reached maxClientCnxns"
+                "does not report its load: it runs Apache ZooKeeper, needs TLS, or has reached maxClientCnxns"
             )
         } catch {
             return .problem(error.description)

@@ -37,7 +37,6 @@ package struct Candidacy: Hashable, Sendable {
     package var isStopping = false
     /// Whether its clients, and those of its observers, would stay connected through an election.
     package var keepsClients = true
-    /// Release 0.6.0 neither sends nor reads this.
     package var disks = DiskFitness.fit
 
     package init() {}
@@ -47,9 +46,7 @@ package struct Candidacy: Hashable, Sendable {
         priorities = try reader.readLong()
         isStopping = try reader.readBool()
         keepsClients = try reader.readBool()
-        if reader.remaining > 0 {
-            disks = DiskFitness(rawValue: try reader.readInt()) ?? .unwritable
-        }
+        disks = DiskFitness(rawValue: try reader.readInt()) ?? .unwritable
     }
 
     var packet: QuorumPacket {
