@@ -42,7 +42,7 @@
 {{- end -}}
 
 {{- define "aviary.followClaim" -}}
-{{- (.Values.backup.follow).existingClaim | default .Values.backup.existingClaim | default "" -}}
+{{- .Values.backup.follow.existingClaim | default .Values.backup.existingClaim | default "" -}}
 {{- end -}}
 
 {{/* The claim that holds backup.restore. */}}

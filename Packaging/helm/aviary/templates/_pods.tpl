@@ -1,5 +1,4 @@
 {{/* What the servers' pods and the jobs' pods share. */}}
-{{/* With --reuse-values, an earlier release lacks the newer values. Templates read those as (.Values.rollout).force. */}}
 
 {{- define "aviary.pod" -}}
 automountServiceAccountToken: false
@@ -95,11 +94,11 @@ containers:
       {{- include "aviary.memberUsers" $root | nindent 6 }}
       {{- end }}
       - {name: AVIARY_TEMPLATE, value: {{ include "aviary.templateChecksum" $root | quote }}}
-      - {name: AVIARY_FORCE, value: {{ ($root.Values.rollout).force | default false | quote }}}
+      - {name: AVIARY_FORCE, value: {{ $root.Values.rollout.force | quote }}}
       - {name: AVIARY_PERSISTENT, value: {{ $root.Values.persistence.enabled | default false | quote }}}
       {{- $installed := lookup "apps/v1" "StatefulSet" (include "aviary.namespace" $root) (include "aviary.fullname" $root) }}
-      {{- if or ($root.Values.takeover).replicaCount $installed }}
-      - {name: AVIARY_PREVIOUS_PODS, value: {{ ($root.Values.takeover).replicaCount | default (dig "spec" "replicas" 0 $installed) | int | quote }}}
+      {{- if or $root.Values.takeover.replicaCount $installed }}
+      - {name: AVIARY_PREVIOUS_PODS, value: {{ $root.Values.takeover.replicaCount | default (dig "spec" "replicas" 0 $installed) | int | quote }}}
       {{- end }}
       {{- end }}
       {{- if $admin }}

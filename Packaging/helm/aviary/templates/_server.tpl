@@ -71,7 +71,7 @@ spec:
         {{- if $admin }}
         - {name: AVIARY_ADMIN_SECRET, value: /secrets/admin}
         {{- end }}
-        {{- if (.Values.rollout).replaceBrokenPods }}
+        {{- if .Values.rollout.replaceBrokenPods }}
         - {name: AVIARY_SERVICE_ACCOUNT, value: /secrets/service-account}
         {{- end }}
         {{- if .Values.auth.client.enabled }}
@@ -125,7 +125,7 @@ spec:
         {{- if $admin }}
         - {name: admin-tls, mountPath: /secrets/admin, readOnly: true}
         {{- end }}
-        {{- if (.Values.rollout).replaceBrokenPods }}
+        {{- if .Values.rollout.replaceBrokenPods }}
         - {name: service-account, mountPath: /secrets/service-account, readOnly: true}
         {{- end }}
         {{- if .Values.kerberos.existingConfigMap }}
@@ -153,7 +153,7 @@ spec:
     - name: admin-tls
       secret: {secretName: {{ quote $admin }}, optional: true}
     {{- end }}
-    {{- if (.Values.rollout).replaceBrokenPods }}
+    {{- if .Values.rollout.replaceBrokenPods }}
     - name: service-account
       projected:
         sources:

@@ -24,6 +24,7 @@
     {{- end -}}
   {{- end -}}
 {{- end -}}
+{{- /* With --reuse-values, a release of 1.0.0 lacks sessionSecret, hence the parentheses in this file. */ -}}
 {{- if (.Values.sessionSecret).existingSecret -}}
   {{- $_ := set $keys "sessionSecret.step" .Values.sessionSecret.step -}}
   {{- $_ = set $keys "sessionSecret.file" (print "/secrets/session-secret/" (include "aviary.sessionSecretKey" .)) -}}

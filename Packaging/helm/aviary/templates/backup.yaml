@@ -20,7 +20,7 @@ spec:
           restartPolicy: Never
           serviceAccountName: {{ include "aviary.serviceAccount" . | quote }}
           {{- include "aviary.pod" . | nindent 10 }}
-          {{- if and (.Values.backup.follow).enabled (eq (include "aviary.followClaim" .) .Values.backup.existingClaim) }}
+          {{- if and .Values.backup.follow.enabled (eq (include "aviary.followClaim" .) .Values.backup.existingClaim) }}
           # The continuous backup has mounted the claim, which may allow only one node.
           affinity:
             podAffinity:

@@ -13,7 +13,7 @@ data:
   # For the pods, and for the hook that compares an upgrade with the release before it.
   members: | {{- include "aviary.members" . | trim | nindent 4 }}
   template: {{ include "aviary.templateChecksum" . | quote }}
-  force: {{ (.Values.rollout).force | default false | quote }}
+  force: {{ .Values.rollout.force | quote }}
   bootstrap: {{ and .Values.bootstrap (not .Values.backup.restore) | quote }}
   {{- with .Values.backup.restore }}
   restoredFrom: {{ quote . }}

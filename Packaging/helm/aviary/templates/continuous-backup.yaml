@@ -1,4 +1,4 @@
-{{- if (.Values.backup.follow).enabled }}
+{{- if .Values.backup.follow.enabled }}
 {{- $follow := .Values.backup.follow }}
 {{- $client := .Values.tls.client }}
 {{- $admin := and $client.enabled $client.adminSecret }}

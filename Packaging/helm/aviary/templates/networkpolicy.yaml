@@ -1,6 +1,5 @@
 {{- define "aviary.egress" -}}
-{{- /* With --reuse-values, an earlier release lacks the value. */ -}}
-{{- if ne (toString .Values.networkPolicy.allowExternalEgress) "false" -}}
+{{- if .Values.networkPolicy.allowExternalEgress -}}
 - {}
 {{- else -}}
 {{- /* OpenShift applies policies after its DNS Service has mapped port 53 to 5353. */ -}}

@@ -1,4 +1,4 @@
-{{- if (.Values.rollout).replaceBrokenPods }}
+{{- if .Values.rollout.replaceBrokenPods }}
 {{- $name := include "aviary.fullname" . }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

@@ -1,5 +1,9 @@
 {{- /* Rules that involve several values, or need a better message than values.schema.json can give. */ -}}
 {{- include "aviary.checkKeys" (dict "root" . "values" .Values.AsMap "prefix" "" "known" (.Files.Lines "files/keys.txt") "isOn" true) -}}
+{{- /* The defaults of every chart before 1.0.0 lack this value. Read as false, it would cut the pods off. */ -}}
+{{- if not (hasKey .Values.networkPolicy "allowExternalEgress") -}}
+  {{- fail "networkPolicy.allowExternalEgress is not set; if --reuse-values kept an earlier chart's defaults, upgrade once with --reset-then-reuse-values" -}}
+{{- end -}}
 {{- $client := .Values.tls.client -}}
 {{- if gt (len (include "aviary.fullname" .)) 52 -}}
   {{- fail "a StatefulSet's name may have 52 characters; set a shorter fullnameOverride" -}}
@@ -62,7 +66,7 @@
 {{- if or (and .Values.backup.enabled (not .Values.backup.existingClaim)) (and .Values.backup.restore (not (include "aviary.restoreClaim" .))) -}}
   {{- fail "backups need backup.existingClaim" -}}
 {{- end -}}
-{{- if (.Values.backup.follow).enabled -}}
+{{- if .Values.backup.follow.enabled -}}
   {{- if not (include "aviary.followClaim" .) -}}
     {{- fail "backup.follow.enabled needs backup.follow.existingClaim or backup.existingClaim" -}}
   {{- else if eq (get $config "networkBackup.enabled" | default (get $config "admin.snapshot.enabled")) "false" -}}
@@ -85,12 +89,12 @@
 {{- if and .Values.metrics.serviceMonitor.enabled (not .Values.metrics.enabled) -}}
   {{- fail "metrics.serviceMonitor.enabled needs metrics.enabled" -}}
 {{- end -}}
-{{- if and (.Values.rollout).replaceBrokenPods (eq (include "aviary.serviceAccount" .) "default") -}}
+{{- if and .Values.rollout.replaceBrokenPods (eq (include "aviary.serviceAccount" .) "default") -}}
   {{- fail "rollout.replaceBrokenPods would let every pod of the service account default delete servers; set serviceAccount.create or serviceAccount.name" -}}
 {{- end -}}
 {{- $name := include "aviary.fullname" . -}}
 {{- $namespace := include "aviary.namespace" . -}}
-{{- if and .Release.IsUpgrade (not (.Values.rollout).force) (not (lookup "apps/v1" "StatefulSet" $namespace $name)) -}}
+{{- if and .Release.IsUpgrade (not .Values.rollout.force) (not (lookup "apps/v1" "StatefulSet" $namespace $name)) -}}
   {{- range $place := list $namespace .Release.Namespace | uniq -}}
     {{- range (lookup "apps/v1" "StatefulSet" $place "").items -}}
       {{- $labels := .spec.selector.matchLabels | default dict -}}
@@ -103,7 +107,7 @@
     {{- end -}}
   {{- end -}}
 {{- end -}}
-{{- if and .Release.IsUpgrade (not (.Values.rollout).force) -}}
+{{- if and .Release.IsUpgrade (not .Values.rollout.force) -}}
   {{- /* Old and new pods need one of these passwords in common. */ -}}
   {{- $secrets := include "aviary.secrets" . | fromYaml -}}
   {{- $changes := 0 -}}
