@@ -13,8 +13,8 @@ CPU time is that of all members. The throughput counts those clients' writes, an
 none, both sides run this build's, which is built if it is missing.
 
 Each healthy site is built three times: for the earlier release alone, for this build's tools on the earlier release's
-servers, and for this build alone. A finding is a status other than 0 where the earlier release gave 0, or output of
---json where it had none. A command that fails with the earlier release is listed with its three statuses.
+servers, and for this build alone. A finding is a status other than 0 where the earlier release gave 0.
+A command that fails with the earlier release is listed with its three statuses.
 
 The exit status is 1 if a figure got worse, a site has a finding, or a run did not finish.
 AVIARY_BIN names another directory than .build/release for this build.

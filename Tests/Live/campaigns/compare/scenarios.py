@@ -14,7 +14,7 @@ from campaigns.compare import large_clients
 from campaigns.compare.observation import Observation, refusals
 from campaigns.compare.report import Figures
 from campaigns.large_and_slow.rows import Rows
-from harness import bulk, loads, marks, operations, processors, rawclient
+from harness import bulk, loads, marks, operations, rawclient
 from harness.cshell import needs_cli
 from harness.deployment import Host, routes, wait
 from harness.failover import FailoverCase
@@ -53,12 +53,6 @@ class Run(Rows, FailoverCase):
     def choose_programs(self, _: Sequence[str] = ()) -> None:
         for host in self.hosts:
             host.template = shlex.join([*host.enter_network, self.program, "server", "{cfg}"])
-            # Release 0.5.0 has no setting for its loops, and crashes with several of them on a wildcard address.
-            loops = processors.for_client_loops()
-            preload = f"{host.environment['LD_PRELOAD']}:{loops['LD_PRELOAD']}"
-            host.environment = host.environment | loops | {"LD_PRELOAD": preload}
-            host.line = host.line.replace(";", f";{host.ip}:")
-            self.generated[host].append(f"secureClientPortAddress={host.ip}")
 
     def deploy(self, *settings: str, properties: Sequence[str] = ()) -> list[Host]:
         self.cleanup.enter_context(self.delaying(itertools.permutations(self.hosts, 2), ONE_WAY_SECONDS))

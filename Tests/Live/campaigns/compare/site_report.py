@@ -23,15 +23,9 @@ class Outcome(NamedTuple):
 Outcomes = dict[Command, Outcome]
 
 
-def fault(command: Command, earlier: Outcome, current: Outcome) -> str:
+def fault(earlier: Outcome, current: Outcome) -> str:
     """Empty unless this would break a script that worked with the earlier release."""
-    if earlier.status != 0:
-        return ""
-    if current.status != 0:
-        return f"exits with {current.status}"
-    if "--json" in command.title.split() and current.output and not earlier.output:
-        return "has output"
-    return ""
+    return f"exits with {current.status}" if earlier.status == 0 and current.status != 0 else ""
 
 
 class Finding(NamedTuple):
@@ -58,7 +52,7 @@ class Comparison(NamedTuple):
                 found.append(Finding("", f"this build did not finish, on {servers}"))
                 continue
             found += [Finding(command.step, f"`{command.title}` {text}, on {servers}", now.output + now.errors)
-                      for command, now in outcomes.items() if (text := fault(command, self.earlier[command], now))]
+                      for command, now in outcomes.items() if (text := fault(self.earlier[command], now))]
         return found
 
     def rows(self) -> list[list[str]]:

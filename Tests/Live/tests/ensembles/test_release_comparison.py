@@ -54,11 +54,8 @@ class SiteFindings(unittest.TestCase):
         for current in (Outcome(0), Outcome(1), Outcome(3), Outcome(0, "{}")):
             self.assertEqual([], self.findings("backup --json", Outcome(1), current))
 
-    def test_json_is_a_finding_where_the_earlier_release_printed_none(self):
-        self.assertEqual(["`doctor --json` has output, on new servers"],
-                         self.findings("doctor --json", Outcome(0, errors="a warning"), Outcome(0, "{}")))
-
-    def test_more_json_and_new_text_or_warnings_are_no_findings(self):
+    def test_new_json_text_or_warnings_are_no_findings(self):
+        self.assertEqual([], self.findings("doctor --json", Outcome(0, errors="a warning"), Outcome(0, "{}")))
         self.assertEqual([], self.findings("doctor --json", Outcome(0, "{}"), Outcome(0, '{"new": 1}\n{}')))
         self.assertEqual([], self.findings("doctor --json", Outcome(0), Outcome(0, errors="a warning")))
         self.assertEqual([], self.findings("doctor", Outcome(0), Outcome(0, "info")))
