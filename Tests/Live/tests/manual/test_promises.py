@@ -2,6 +2,7 @@
 
 import importlib.machinery
 import importlib.util
+import json
 import pathlib
 import tempfile
 import unittest
@@ -41,6 +42,30 @@ class Promises(unittest.TestCase):
     def test_a_tool_may_reword_its_sentences(self):
         old, new = (contracts.outcome("restore data out", 0, text) for text in ("restored 5 nodes\n", "done\n"))
         self.assertEqual([], self.faults("output", old, new))
+
+    def test_the_programs_help_may_be_reworded_but_may_not_lose_an_option(self):
+        text = self.check.run(harness.BIN / "aviary", "--experimental-dump-help")
+
+        def promises(edit):
+            return list(self.check.command(json.loads(text, object_hook=edit)["command"], ""))
+
+        def reword(entry):
+            return entry | {key: "Other words." for key in ("abstract", "discussion") if key in entry}
+
+        def drop_option(entry):
+            if entry.get("commandName") == "restore":
+                entry["arguments"] = [each for each in entry["arguments"] if each["valueName"] != "json"]
+            return entry
+
+        old = promises(dict)
+        self.assertEqual([], self.faults("command-line", old, promises(reword)))
+        self.assertEqual(["command-line: gone or changed: aviary restore --json"],
+                         self.faults("command-line", old, promises(drop_option)))
+
+    def test_no_record_holds_a_tools_own_sentences(self):
+        lines = (harness.FIXTURES / "api/output.txt").read_text().splitlines()
+        texts = [line for line in lines if ": prints " in line]
+        self.assertEqual([], [line for line in texts if not contracts.PROMISED_TEXT.match(line)])
 
     def test_the_text_of_zkcli_stays(self):
         command = "shell -q -server {server} sync /app"
