@@ -46,6 +46,12 @@ jobs:
               /tmp/earlier/Scripts/release
               Scripts/build
               Scripts/campaign host --earlier /tmp/earlier/dist/aviary_*.deb
+          - name: upgrade-from-1.0.0
+            run: |
+              git worktree add --detach /tmp/earlier 25325ca0
+              /tmp/earlier/Scripts/release
+              Scripts/build
+              Scripts/campaign host --earlier /tmp/earlier/dist/aviary_*.deb package.Upgrade
           - name: newest-dependencies
             run: Scripts/test --all --newest
           - name: swift-run
