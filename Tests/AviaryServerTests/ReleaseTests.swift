@@ -10,33 +10,30 @@ import Testing
 /// Directories that earlier releases left behind, in `Tests/Fixtures/releases`.
 @Suite(.sessions)
 struct ReleaseTests {
-    private static let folder = fixture("releases")
-
-    private static var releases: [String] {
+    private static var archives: [String] {
         get throws {
-            try FileManager.default.contentsOfDirectory(atPath: folder.path)
-                .filter { !$0.contains(".") }.sorted()
+            try FileManager.default.contentsOfDirectory(atPath: fixture("releases").path)
+                .filter { $0.hasSuffix(".tar.gz") }.sorted()
         }
     }
 
-    @Test(arguments: try releases)
+    @Test(arguments: try archives)
     func `a server starts on an earlier release's data and loads the same tree`(
-        release: String
+        archive: String
     ) async throws {
-        let folder = Self.folder.appending(path: release)
         let directory = try TemporaryDirectory()
-        try FileManager.default.copyItem(
-            atPath: folder.appending(path: "data/version-2").path,
-            toPath: directory.path + "/version-2")
+        // Its files must outlive the server.
+        defer { withExtendedLifetime(directory) {} }
+        try await unpack(["data/version-2", "expected.jsonl"], of: archive, into: directory)
         let expected = try String(
-            contentsOf: folder.appending(path: "expected.jsonl"), encoding: .utf8
+            contentsOfFile: directory.path + "/expected.jsonl", encoding: .utf8
         ).split(separator: "\n").map { line in
             try JSONDecoder().decode(StoredNode.self, from: Data(line.utf8))
         }
         #expect(expected.count > 100)
 
         var configuration = ServerConfiguration(
-            dataDir: directory.path, clientPort: 0, clientPortAddress: "127.0.0.1")
+            dataDir: directory.path + "/data", clientPort: 0, clientPortAddress: "127.0.0.1")
         configuration.core.extendedTypes = true
         // Before it runs: sessions and nodes end with time.
         let found = StoredNode.all(in: try DataDirectory(configuration).tree.snapshot)
@@ -48,6 +45,23 @@ struct ReleaseTests {
             let count = server.driver.enter { core, _, _ in core.tree.nodeCount }
             #expect(count > 100)
         }
+    }
+
+    private func unpack(
+        _ members: [String], of archive: String, into directory: TemporaryDirectory
+    ) async throws {
+        let tar = Process()
+        tar.executableURL = URL(filePath: "/usr/bin/env")
+        tar.arguments =
+            ["tar", "--extract", "--file", fixture("releases/\(archive)").path, "--touch"]
+            + ["--no-same-owner", "--directory", directory.path] + members
+
+        // `waitUntilExit` would block a thread that the tasks of other tests need.
+        try await withCheckedThrowingContinuation { continuation in
+            tar.terminationHandler = { _ in continuation.resume() }
+            do { try tar.run() } catch { continuation.resume(throwing: error) }
+        }
+        try #require(tar.terminationStatus == 0)
     }
 }
 

@@ -17,7 +17,7 @@ import subprocess
 import tempfile
 
 import harness
-from harness import admin, rawclient, tls
+from harness import admin, rawclient, recordings, tls
 from harness.ensembles import AVIARY
 from harness.reconfig import Changing
 
@@ -127,7 +127,7 @@ def data_folder():
         folder = pathlib.Path(name).resolve()
         for copy in ("data", "damaged"):
             shutil.copytree(harness.FIXTURES / "storage/01-history-quorum1/data", folder / copy)
-        shutil.copytree(harness.FIXTURES / "releases/0-1-0/data", folder / "other")
+        shutil.copytree(recordings.unpacked("0.1.0") / "data", folder / "other")
         for log in folder.glob("damaged/version-2/log.*"):
             content = bytearray(log.read_bytes())
             content[40] ^= 1

@@ -67,13 +67,13 @@ def wait_for_closed_root(folder):
     admin.close_session()
 
 
-def tls_client(folder, name, server=0):
+def tls_client(folder, name, server=0, **options):
     """A client of a directory from `aviary init`, also a revoked one, whose file has another suffix."""
     (certificate,) = folder.glob(f"clients/{name}/{name}.pem*")
     context = ssl.create_default_context(cafile=folder / f"clients/{name}/ca.pem")
     context.load_cert_chain(certificate)
     host, port = (folder / "clients/servers.txt").read_text().strip().split(",")[server].split(":")
-    return rawclient.RawClient((host, int(port)), tls=context)
+    return rawclient.RawClient((host, int(port)), tls=context, **options)
 
 
 def read_tree(client):

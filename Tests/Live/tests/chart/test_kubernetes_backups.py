@@ -7,7 +7,7 @@ import shutil
 import time
 
 import harness
-from harness import control_plane, marks
+from harness import control_plane, marks, recordings
 from harness.chart import ChartCase, slowly, wait
 from harness.control_plane import CHART
 
@@ -68,7 +68,7 @@ class ContinuousBackup(ChartCase):
     def test_an_earlier_release_gets_a_backup_that_survives_its_empty_successor(self):
         self.secret("super", {"superuser-password": b'a "b" $c:d\r\n'})
         shutil.copytree(harness.FIXTURES / "storage/01-history-quorum1/data", self.directory.with_name("first"))
-        self.upgrade("--wait", chart=harness.FIXTURES / "releases/0-4-0/chart/chart.tgz", replicaCount=1,
+        self.upgrade("--wait", chart=recordings.chart("1.0.0"), replicaCount=1,
                      auth={"superuser": {"existingSecret": "super"}}, config={"extendedTypesEnabled": True},
                      backup={"existingClaim": "backups", "restore": "first"})
         self.start_workload()

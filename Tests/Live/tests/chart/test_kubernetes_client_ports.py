@@ -5,13 +5,10 @@ With EARLIER_AVIARY, the releases of the earlier chart run that program.
 
 import re
 
-import harness
-from harness import control_plane, marks, rawclient
+from harness import control_plane, marks, rawclient, recordings
 from harness.chart import ChartCase, slowly, wait
 from harness.curator_session import CuratorSession
 from harness.initialized import NETTY
-
-EARLIER_CHART = harness.FIXTURES / "releases/1-1-0/chart/chart.tgz"
 
 
 def service(is_closed):
@@ -96,7 +93,7 @@ class ClientPorts(ChartCase):
         self.assert_ports(is_closed=True, count=5)
 
     def upgrade_earlier_release(self, is_closed):
-        self.install(chart=EARLIER_CHART, image={"repository": "earlier"}, service=service(is_closed))
+        self.install(chart=recordings.chart("1.1.0"), image={"repository": "earlier"}, service=service(is_closed))
         self.upgrade("--wait", image={"repository": "aviary"})
         self.assert_ports(is_closed)
         self.succeed("helm", "rollback", "zk", 1, "--wait")
@@ -115,7 +112,7 @@ class ClientPorts(ChartCase):
             f"aviary shell --server {self.host(0)}:3181 --ca /secrets/admin/ca.crt --cert /secrets/admin/tls.crt "
             'reconfig -add "$(paste -sd, /ensemble/members)"'))
         self.assertEqual(0, done.returncode, done.stdout)
-        self.upgrade("--wait", chart=EARLIER_CHART, image={"repository": "earlier"}, replicaCount=5)
+        self.upgrade("--wait", chart=recordings.chart("1.1.0"), image={"repository": "earlier"}, replicaCount=5)
         self.assert_healthy(5)
         for pod in self.workload.servers():
             self.assertRaises(ConnectionRefusedError, rawclient.ask, (pod.address, 2181), "srvr")

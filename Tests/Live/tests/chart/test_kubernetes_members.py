@@ -6,12 +6,10 @@ import time
 
 import harness
 from harness import chart_variants as variants
-from harness import parent_charts, rawclient
+from harness import parent_charts, rawclient, recordings
 from harness.chart import wait
 from harness.control_plane import CHART
 from harness.quorum_audit import report
-
-RELEASED_CHART = harness.FIXTURES / "releases/0-3-0/chart/chart.tgz"
 
 
 def login(user, users):
@@ -59,8 +57,8 @@ class Voters:
         self.upgrade("--wait")
         self.assert_converges(self.count)
 
-    def test_a_release_of_the_earlier_chart_upgrades_in_place(self):
-        self.upgrade("--wait", chart=RELEASED_CHART)
+    def test_a_release_of_1_0_0_upgrades_in_place_and_rolls_back(self):
+        self.upgrade("--wait", chart=recordings.chart("1.0.0"))
         self.start_workload()
         claims = [claim["metadata"]["uid"] for claim in self.kubelet.call("GET", "persistentvolumeclaims")["items"]]
         self.succeed("helm", "upgrade", "zk", CHART, "--reuse-values", "--wait")
@@ -179,7 +177,10 @@ class ThreePods(Voters, Passwords, variants.Plain):
         self.assert_converges(1)
 
     def test_pods_without_agents_shrink_to_one_only_after_an_upgrade(self):
-        self.upgrade("--wait", chart=RELEASED_CHART)
+        self.upgrade("--wait", chart=recordings.chart("1.0.0"))
+        # Without this variable a pod starts no agent, like Apache's pods during a takeover.
+        self.succeed("kubectl", "set", "env", f"statefulset/{self.name}", "AVIARY_POD_REVISION-")
+        self.succeed("kubectl", "rollout", "status", f"statefulset/{self.name}", "--timeout=200s")
         self.start_workload()
         self.assertIn("first upgrade at this size", self.refusal(replicaCount=1, rollout={"force": True}))
         self.assertIn("the only voter", self.run_hook("scale", "failed", replicaCount=1, hooks={"timeoutSeconds": 1}))
@@ -204,8 +205,8 @@ class ThreePods(Voters, Passwords, variants.Plain):
         self.resume(1)
         self.assert_converges(3)
 
-    def test_a_release_of_0_4_0_upgrades_in_place(self):
-        self.install(chart=harness.FIXTURES / "releases/0-4-0/chart/chart.tgz")
+    def test_a_release_of_1_1_0_upgrades_in_place(self):
+        self.install(chart=recordings.chart("1.1.0"))
         self.succeed("helm", "upgrade", "zk", CHART, "--reuse-values", "--wait")
         self.assert_converges(3)
         self.assertEqual(1, len(self.workload.sessions))
@@ -219,7 +220,7 @@ class ThreePods(Voters, Passwords, variants.Plain):
         self.assert_converges(3)
 
     def test_the_earlier_chart_shrinks_while_it_is_replaced(self):
-        self.upgrade("--wait", chart=RELEASED_CHART, replicaCount=5)
+        self.upgrade("--wait", chart=recordings.chart("1.1.0"), replicaCount=5)
         self.start_workload()
         self.upgrade("--wait", replicaCount=3)
         self.assert_converges(3)

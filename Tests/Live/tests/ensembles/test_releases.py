@@ -5,6 +5,8 @@ Tests/Fixtures/releases/README.md describes each of them.
 
 import base64
 import contextlib
+import functools
+import itertools
 import json
 import pathlib
 import re
@@ -14,42 +16,52 @@ import tempfile
 import unittest
 
 import harness
-from harness import certificates, control_plane, ensembles, feed, rawclient, releases
+from harness import (
+    certificates,
+    control_plane,
+    ensembles,
+    feed,
+    operations,
+    rawclient,
+    recordings,
+    releases,
+    session_secrets,
+)
 from harness.marks import only_aviary
 from harness.private_network import private_network
 from harness.releases import aviary, served_tree, start
 
-RELEASES = harness.FIXTURES / "releases"
 # How long a member that must stay out is watched; an election takes a fraction of that.
 WATCHED_SECONDS = 1.5
 
 
 class ReleasedEnsemble(unittest.TestCase):
     def test_every_member_of_0_2_0_joins_and_serves_the_stored_tree(self):
-        self.assert_serves_the_stored_tree(RELEASES / "0-2-0")
+        self.assert_serves_the_stored_tree("0.2.0")
 
     def test_every_member_of_0_3_0_joins_and_serves_the_stored_tree(self):
-        self.assert_serves_the_stored_tree(RELEASES / "0-3-0")
+        self.assert_serves_the_stored_tree("0.3.0")
 
     def test_every_member_of_0_4_0_joins_and_serves_the_stored_tree(self):
-        self.assert_serves_the_stored_tree(RELEASES / "0-4-0")
+        self.assert_serves_the_stored_tree("0.4.0")
 
     def test_every_member_of_0_5_0_joins_and_serves_the_stored_tree(self):
-        self.assert_serves_the_stored_tree(RELEASES / "0-5-0")
+        self.assert_serves_the_stored_tree("0.5.0")
 
     def test_every_member_of_0_6_0_joins_and_serves_the_stored_tree(self):
-        self.assert_serves_the_stored_tree(RELEASES / "0-6-0")
+        self.assert_serves_the_stored_tree("0.6.0")
 
     def test_every_member_of_1_0_0_rc_1_joins_and_serves_the_stored_tree(self):
-        self.assert_serves_the_stored_tree(RELEASES / "1-0-0-rc-1")
+        self.assert_serves_the_stored_tree("1.0.0-rc.1")
 
     def test_every_member_of_1_0_0_joins_and_serves_the_stored_tree(self):
-        self.assert_serves_the_stored_tree(RELEASES / "1-0-0")
+        self.assert_serves_the_stored_tree("1.0.0")
 
     def test_every_member_of_1_1_0_joins_and_serves_the_stored_tree(self):
-        self.assert_serves_the_stored_tree(RELEASES / "1-1-0")
+        self.assert_serves_the_stored_tree("1.1.0")
 
-    def assert_serves_the_stored_tree(self, release):
+    def assert_serves_the_stored_tree(self, version):
+        release = recordings.unpacked(version)
         ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
         self.addCleanup(ensemble.stop)
         for member, name in zip(ensemble.members, ("data", "member-2", "member-3"), strict=True):
@@ -75,10 +87,11 @@ class ReleasedEnsemble(unittest.TestCase):
 class Recordings(unittest.TestCase):
     """The recordings of Scripts/record-release, with their own configuration files. Subclass it for a later release."""
 
-    release = RELEASES / "0-3-0"
+    version = "0.3.0"
     maxDiff = None
 
     def setUp(self):
+        self.release = recordings.unpacked(self.version)
         stack = contextlib.ExitStack()
         self.addCleanup(stack.close)
         stack.enter_context(private_network())
@@ -222,7 +235,7 @@ class Recordings(unittest.TestCase):
 
 
 class RecordingsOf040(Recordings):
-    release = RELEASES / "0-4-0"
+    version = "0.4.0"
 
     def test_a_member_whose_data_was_set_aside_votes_only_after_it_has_recovered(self):
         self.copy("set-aside")
@@ -248,7 +261,7 @@ class RecordingsOf040(Recordings):
 
 
 class RecordingsOf050(RecordingsOf040):
-    release = RELEASES / "0-5-0"
+    version = "0.5.0"
 
     def restored_backup(self):
         server = harness.Server((harness.SUPER_DIGEST,))
@@ -332,19 +345,19 @@ class RecordingsOf050(RecordingsOf040):
 
 
 class RecordingsOf060(RecordingsOf050):
-    release = RELEASES / "0-6-0"
+    version = "0.6.0"
 
 
 class RecordingsOf100Rc1(RecordingsOf060):
-    release = RELEASES / "1-0-0-rc-1"
+    version = "1.0.0-rc.1"
 
 
 class RecordingsOf100(RecordingsOf100Rc1):
-    release = RELEASES / "1-0-0"
+    version = "1.0.0"
 
 
 class RecordingsOf110(RecordingsOf100):
-    release = RELEASES / "1-1-0"
+    version = "1.1.0"
 
     def test_a_directory_keeps_its_settings_when_a_server_and_a_client_are_added(self):
         def settings(server):
@@ -363,14 +376,52 @@ class RecordingsOf110(RecordingsOf100):
         self.assertEqual([], list(orders.rglob("session-secret")))
         self.assertIn("are open to every", (orders / "clients/reports/README.md").read_text())
 
+    def isolated_orders(self):
+        """The directory of `init --isolated`, with the data that its servers wrote."""
+        self.copy("isolated")
+        return shutil.copytree(self.folder / "written", self.folder / "orders", dirs_exist_ok=True)
+
+    def resume(self, server, password=None):
+        """The session that `app` had when the servers were killed, or None if the password is refused."""
+        recorded = json.loads((self.folder / "session.json").read_text())
+        connect = functools.partial(releases.tls_client, self.folder / "orders", "app", server)
+        return session_secrets.resume(connect, (recorded["id"], password or bytes.fromhex(recorded["password"])))
+
+    def test_an_isolated_ensemble_resumes_a_session_only_with_the_password_that_it_issued(self):
+        for server in range(len(releases.start_init(self.isolated_orders()))):
+            client = self.resume(server)
+            session_id = client.session[0]
+            self.assertEqual(session_id, client.call(*operations.exists("/app/held")).body.stat()["ephemeralOwner"])
+            client.abandon()
+            self.assertIsNone(self.resume(server, session_secrets.derived_password(session_id)))
+
+    def test_only_the_recorded_secret_makes_that_password_valid(self):
+        orders = self.isolated_orders()
+        for file in orders.glob("*/session-secret"):
+            file.write_text(session_secrets.SECRETS["b"])
+        releases.start_init(orders)
+        self.assertIsNone(self.resume(0))
+
+    def test_an_isolated_ensemble_keeps_one_application_from_the_old_and_new_nodes_of_another(self):
+        orders = self.isolated_orders()
+        for server in range(len(releases.start_init(orders))):
+            owner, other = (releases.tls_client(orders, name, server) for name in ("app", "jobs"))
+            new = owner.create("/app/new-", flags=rawclient.SEQUENCE).body.text()
+            for path in ("/app/stored", new):
+                requests = (operations.get(path), operations.set_data(path, b"changed"))
+                self.assertEqual([rawclient.NO_AUTH] * 2, [other.call(*each).error for each in requests], path)
+                self.assertEqual([rawclient.OK] * 2, [owner.call(*each).error for each in requests], path)
+            self.assertEqual(rawclient.NO_AUTH, other.create("/outside").error)
+            for client in (owner, other):
+                client.close_session()
+
 
 @only_aviary
 @control_plane.needs_kubernetes
 class ChartValues(unittest.TestCase):
     def test_released_values_render_objects_that_an_upgrade_can_keep(self):
-        files = [*RELEASES.glob("*/chart/defaults.yaml"), *RELEASES.glob("*/chart/features.json")]
-        self.assertTrue(files)
-        for values in files:
-            with self.subTest(str(values.relative_to(RELEASES))):
+        for version, name in itertools.product(recordings.CHART_VERSIONS, ("defaults.yaml", "features.json")):
+            with self.subTest(f"{name} of {version}"):
+                values = recordings.unpacked(version) / "chart" / name
                 promised = values.with_suffix(".txt").read_text().splitlines()
                 self.assertEqual([], sorted(set(promised) - set(releases.chart_facts(values))))

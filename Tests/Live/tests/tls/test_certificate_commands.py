@@ -8,7 +8,7 @@ import subprocess
 import urllib.request
 
 import harness
-from harness import rawclient
+from harness import rawclient, recordings
 from harness.initialized import InitCase
 from harness.isolated import free_base_port
 from harness.marks import needs_kazoo, needs_openssl, only_in_full
@@ -431,7 +431,7 @@ class Starting(InitCase):
 
     def test_existing_data_keeps_its_open_root(self):
         folder = self.init('--clients', 'app')
-        shutil.copytree(harness.FIXTURES / 'releases/0-1-0/data', folder / 'localhost/data', dirs_exist_ok=True)
+        shutil.copytree(recordings.unpacked('0.1.0') / 'data', folder / 'localhost/data', dirs_exist_ok=True)
         with open(folder / 'localhost/zoo.cfg', 'a', encoding='utf-8') as file:
             file.write('extendedTypesEnabled=true\n')
         self.start(folder)

@@ -8,8 +8,7 @@ import shutil
 import socket
 import ssl
 
-import harness
-from harness import manual, rawclient
+from harness import manual, rawclient, recordings
 from harness.deployment import WAIT_SECONDS, wait
 from harness.installed import ADMIN, DATA, LOG, NAMES, SECURE_PORT, SERVICE_UID, InstalledCase
 
@@ -305,7 +304,7 @@ class EarlierRelease(LifecycleCase):
 
     def test_commands_print_the_settings_that_an_older_directory_lacks(self):
         run = self.workstation.run
-        shutil.copytree(harness.FIXTURES / "releases/0-2-0/init/orders", self.orders)
+        shutil.copytree(recordings.unpacked("0.2.0") / "init/orders", self.orders)
         # Its certificates will expire one day.
         run("aviary certificates renew orders --all")
         for step in ("add", "reissue", "retire"):
