@@ -52,7 +52,7 @@ SHELL_COMMANDS = (
     "create /shell text", "create /shell", "create -s /shell/item-", "get -s /shell", "get /missing", "ls -s /app",
     "ls -R /app", "stat /app", "set -s /shell new", "set -v 9 /shell new", "getAcl /app", "getAllChildrenNumber /app",
     "getEphemerals /", "setquota -n 5 /shell", "listquota /shell", "delquota /shell", "sync /app", "whoami", "du /app",
-    "find /app", "tree /app", "export /app", "export --base64 /app", "delete /shell", "deleteall /shell", "unknown",
+    "find /app", "tree /app", "export /app", "delete /shell", "deleteall /shell", "unknown",
 )
 SERVER_COMMANDS = (
     "status {server}", "status {server} --json", "status {absent} --json", "tree /app --server {server} --json",

@@ -78,7 +78,9 @@ class ReleasedEnsemble(unittest.TestCase):
             for node in stored:
                 reply = client.call(rawclient.GET_DATA, rawclient.watch_record(node["path"]))
                 self.assertEqual(rawclient.OK, reply.error, node["path"])
-                self.assertEqual(base64.b64decode(node["data"] or ""), reply.body.buffer() or b"", node["path"])
+                # The recordings before 0.3.0 have the value under "data".
+                value = node.get("base64", node.get("data"))
+                self.assertEqual(base64.b64decode(value or ""), reply.body.buffer() or b"", node["path"])
             client.close_session()
         self.assertEqual([], ensemble.digest_faults())
 
@@ -297,7 +299,8 @@ class RecordingsOf050(RecordingsOf040):
         for member in members:
             position = ("--cursor-file", shutil.copy(self.folder / "cursor", self.scratch))
             for recorded, line in zip(missed, releases.changed_nodes(member, *position), strict=True):
-                # A later release may print more fields, and cursors of another form.
+                # A later release may print more fields, and cursors of another form. "data" repeated "base64".
+                recorded.pop("data", None)
                 self.assertEqual(line | recorded | {"cursor": line["cursor"]}, line)
             self.assertEqual([], releases.changed_nodes(member, *position))
 
