@@ -68,7 +68,7 @@ final class ConsoleSurvey: Sendable {
         facts.rootACL = monitor.read { $0.tree.acl(of: .root) }
         var examined: [String] = []
         for (id, status) in survey.members.map({ ($0.id, $0.status) }) {
-            let name = configuration == nil ? "this server" : "server \(id)"
+            let name = survey.name(of: id)
             var sample = MemberSample()
             var reach = MemberFacts.Reach.answers
             switch status {

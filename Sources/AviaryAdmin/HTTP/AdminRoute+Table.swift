@@ -35,7 +35,7 @@ extension AdminRoute {
             Self(.GET, "/api/events", api.events),
             Self(.GET, "/api/ensemble") { _ in survey.response(report.members) },
             Self(.GET, "/api/sessions") { .json(api.sessions(for: $0.principal)) },
-            Self(.GET, "/api/load", LoadSurvey(monitor).response),
+            Self(.GET, "/api/load", LoadSurvey(monitor: monitor).response),
             Self(.GET, "/api/watches") { .json(api.watches(for: $0.principal)) },
             Self(.GET, "/api/storage") { _ in StorageReport(monitor: monitor).response },
             Self(.GET, "/api/findings") { _ in survey.response(report.findings) },

@@ -53,7 +53,9 @@ extension FourLetterWords {
             guard case .answers(let all) = member.status else { return entry }
 
             var answers = all.filter { words.contains($0.key) }
-            if hasLoad, let load = member.load.flatMap({ LoadReport(json: $0) }) {
+            if hasLoad, case .answers(let reported) = member.load,
+                let load = reported[LoadQuery.word].flatMap({ LoadReport(json: $0) })
+            {
                 answers[LoadQuery.word] = jsonLine(monitor.redacted(load, for: caller))
             }
             entry.answers = Self.shortest(

@@ -18,8 +18,9 @@ package final class MemberSurvey: Sendable {
         package let status: MemberStatus
         /// How far the member's clock is ahead of this server's, in milliseconds.
         var clockOffset: Int64?
-        /// The JSON of its `LoadReport`, which is not redacted for the caller yet.
-        var load: String?
+        /// The outcome of the request for its load; nil if none was sent. The answer to
+        /// `LoadQuery.word` is the JSON of a `LoadReport`, which is not redacted for the caller yet.
+        package var load: MemberStatus?
     }
 
     package struct Result: Sendable {
@@ -27,6 +28,10 @@ package final class MemberSurvey: Sendable {
         package let configuration: EnsembleConfiguration?
         /// In the order of their ids, including this server.
         package let members: [Member]
+
+        package func name(of id: ServerID) -> String {
+            configuration == nil ? "this server" : "server \(id)"
+        }
     }
 
     struct Busy: Error {}
@@ -106,7 +111,7 @@ package final class MemberSurvey: Sendable {
 
         return member.and(monitor.load(seconds: loadSeconds, on: loop)).map { member, load in
             var member = member
-            member.load = jsonLine(load)
+            member.load = .answers([LoadQuery.word: jsonLine(load)])
             return member
         }
     }
@@ -132,7 +137,7 @@ package final class MemberSurvey: Sendable {
         let load = monitor.status(of: id, loadSeconds: loadSeconds, on: loop)
         return member.and(load).map { member, load in
             var member = member
-            if case .answers(let answers) = load { member.load = answers[LoadQuery.word] }
+            member.load = load
             return member
         }
     }
