@@ -8,9 +8,7 @@ extension Leader {
         _ durable: inout DurableState, at now: Instant, into effects: inout [QuorumPeer.Effect]
     ) {
         precondition(stage >= .synchronizing, "promises precede the history")
-        for link in handlers.filter({ $0.phase == .accepted && !$0.isReadingLog }).map(\.link) {
-            if let index = index(of: link) { synchronize(index, durable, into: &effects) }
-        }
+        synchronizeWaiting(durable, into: &effects)
 
         // No learner may serve before the epoch is established. This server is part of the quorum,
         // so its own epoch must be on disk too.
@@ -65,24 +63,6 @@ extension Leader {
         // afterwards.
         let configuration = durable.membership.latest.text
         send(.newLeader(epochZxid, configuration: configuration), to: index, into: &effects)
-    }
-
-    /// Continues with the log entries that were read for a learner; nil if the read failed.
-    mutating func logRead(
-        _ log: [Proposal]?, for link: LinkID, _ durable: borrowing DurableState,
-        into effects: inout [QuorumPeer.Effect]
-    ) {
-        guard let index = index(of: link), handlers[index].isReadingLog else { return }
-        synchronize(index, durable, log: log ?? [], into: &effects)
-    }
-
-    mutating func drained(
-        _ link: LinkID, at now: Instant, _ durable: borrowing DurableState,
-        into effects: inout [QuorumPeer.Effect]
-    ) {
-        guard let index = index(of: link), handlers[index].phase == .streaming else { return }
-        progressed(link, at: now)
-        synchronize(index, durable, into: &effects)
     }
 
     /// Handles the ACK of NEWLEADER. Some Apache versions also acknowledge each transaction of the

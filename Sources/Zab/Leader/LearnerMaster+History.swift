@@ -5,6 +5,33 @@ import AviaryWire
 /// Nothing is queued for the learner meanwhile, so memory use is one batch, whatever the gap or the
 /// write rate.
 extension LearnerMaster {
+    /// Synchronizes the learners that have accepted the epoch, and wait for their first batch.
+    mutating func synchronizeWaiting(
+        _ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect]
+    ) {
+        for link in handlers.filter({ $0.phase == .accepted && !$0.isReadingLog }).map(\.link) {
+            if let index = index(of: link) { synchronize(index, durable, log: nil, into: &effects) }
+        }
+    }
+
+    /// Continues with the log entries that were read for a learner; nil if the read failed.
+    mutating func logRead(
+        _ log: [Proposal]?, for link: LinkID, _ durable: borrowing DurableState,
+        into effects: inout [QuorumPeer.Effect]
+    ) {
+        guard let index = index(of: link), handlers[index].isReadingLog else { return }
+        synchronize(index, durable, log: log ?? [], into: &effects)
+    }
+
+    mutating func drained(
+        _ link: LinkID, at now: Instant, _ durable: borrowing DurableState,
+        into effects: inout [QuorumPeer.Effect]
+    ) {
+        guard let index = index(of: link), handlers[index].phase == .streaming else { return }
+        progressed(link, at: now)
+        synchronize(index, durable, log: nil, into: &effects)
+    }
+
     /// Sends a learner the next part of the history that it lacks, up to `last`. To be called when
     /// the learner has accepted the epoch, and again at each `logRead` and `learnerDrained`.
     ///

@@ -9,6 +9,11 @@ protocol LearnerMaster {
     /// The learners, in the order in which they connected.
     var handlers: [LearnerHandler] { get set }
     var timeline: ZxidTimeline { get }
+
+    /// Sends a learner the next part of the history with `bring`, and NEWLEADER after the last part.
+    mutating func synchronize(
+        _ index: Int, _ durable: borrowing DurableState, log: [Proposal]?,
+        into effects: inout [QuorumPeer.Effect])
 }
 
 extension LearnerMaster {

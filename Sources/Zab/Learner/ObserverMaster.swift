@@ -138,7 +138,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
 
     /// Sends an observer the next part of the history. An observer that is ahead of this follower
     /// waits until the follower has caught up.
-    private mutating func synchronize(
+    mutating func synchronize(
         _ index: Int, _ durable: borrowing DurableState, log: [Proposal]? = nil,
         into effects: inout [QuorumPeer.Effect]
     ) {
@@ -148,33 +148,6 @@ struct ObserverMaster: LearnerMaster, Sendable {
         // A proposed configuration is sent later, with its commit.
         let configuration = durable.membership.committed.text
         send(.newLeader(epochZxid, configuration: configuration), to: index, into: &effects)
-    }
-
-    mutating func logRead(
-        _ log: [Proposal]?, for link: LinkID, _ durable: borrowing DurableState,
-        into effects: inout [QuorumPeer.Effect]
-    ) {
-        guard let index = index(of: link), handlers[index].isReadingLog else { return }
-        synchronize(index, durable, log: log ?? [], into: &effects)
-    }
-
-    mutating func drained(
-        _ link: LinkID, at now: Instant, _ durable: borrowing DurableState,
-        into effects: inout [QuorumPeer.Effect]
-    ) {
-        guard let index = index(of: link), handlers[index].phase == .streaming else { return }
-        progressed(link, at: now)
-        synchronize(index, durable, into: &effects)
-    }
-
-    /// Synchronizes observers that were waiting for this follower to apply more.
-    mutating func synchronizeWaiting(
-        _ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect]
-    ) {
-        for link in handlers.filter({ $0.phase == .accepted && !$0.isReadingLog }).map(\.link) {
-            guard let index = index(of: link) else { continue }
-            synchronize(index, durable, into: &effects)
-        }
     }
 
     mutating func noteChange(_ zxid: Zxid, leader: ServerID) { changes.append((zxid, leader)) }
