@@ -99,8 +99,8 @@ struct MemberCrashTests {
             #expect(
                 history
                     == entries.suffix(history.count).map {
-                        LoggedEntry(
-                            zxid: $0.header.zxid, payload: ByteBuffer(bytes: $0.payload))
+                        Proposal(
+                            zxid: $0.header.zxid, bytes: ByteBuffer(bytes: $0.payload))
                     })
         }
 

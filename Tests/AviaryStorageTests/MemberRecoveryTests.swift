@@ -26,8 +26,8 @@ struct MemberRecoveryTests {
         return (recovery, tree.snapshot)
     }
 
-    private func logged(_ entries: some Sequence<LogEntry>) -> [LoggedEntry] {
-        entries.map { LoggedEntry(zxid: $0.header.zxid, payload: ByteBuffer(bytes: $0.payload)) }
+    private func logged(_ entries: some Sequence<LogEntry>) -> [Proposal] {
+        entries.map { Proposal(zxid: $0.header.zxid, bytes: ByteBuffer(bytes: $0.payload)) }
     }
 
     // MARK: History
@@ -49,7 +49,7 @@ struct MemberRecoveryTests {
         var member = try MemberDirectory(seed: 1, preallocating: 4096)
         try member.append(30)
         let bytes = logged(member.history.entries.suffix(count)).reduce(0) {
-            $0 + $1.payload.readableBytes
+            $0 + $1.bytes.readableBytes
         }
         let (recovery, _) = try recovery(
             of: member.directory, historyLimit: 100, historyByteLimit: bytes)
@@ -117,7 +117,7 @@ struct MemberRecoveryTests {
         #expect(!found.history.isEmpty)
         let logs = directory.names.filter { $0.hasPrefix("log.") }.compactMap { directory[$0] }
         for entry in found.history {
-            let bytes = Array(entry.payload.readableBytesView)
+            let bytes = Array(entry.bytes.readableBytesView)
             let isThere = logs.contains { log in
                 var frame = ByteBuffer()
                 frame.writeInteger(Adler32.checksum(bytes.raw))
@@ -194,7 +194,7 @@ struct MemberRecoveryTests {
 
     private func history(
         _ member: borrowing MemberDirectory, _ first: Int, _ last: Int, limit: Int = .max
-    ) throws -> [LoggedEntry]? {
+    ) throws -> [Proposal]? {
         try LogHistory.read(
             from: Zxid(Int64(first)), through: Zxid(Int64(last)), limitBytes: limit,
             in: member.directory.files())?.entries
@@ -246,14 +246,14 @@ struct MemberRecoveryTests {
             try member.append(10)
             try member.log.roll()
         }
-        var (entries, position): ([LoggedEntry], LogHistory.Position?) = ([], nil)
+        var (entries, position): ([Proposal], LogHistory.Position?) = ([], nil)
         while case let first = entries.last?.zxid ?? Zxid(3), first < Zxid(28) {
             let read = try LogHistory.read(
                 from: first, through: Zxid(28), batchBytes: batchBytes,
                 limitBytes: entries.isEmpty ? .max : nil, resumingAt: position,
                 in: member.directory.files())
             let batch = try #require(read)
-            let sizes = batch.entries.dropFirst().map(\.payload.readableBytes)
+            let sizes = batch.entries.dropFirst().map(\.bytes.readableBytes)
             try #require(batch.entries.first?.zxid == first && !sizes.isEmpty)
             #expect(sizes.dropLast().reduce(0, +) < batchBytes)
             entries += batch.entries.dropFirst()

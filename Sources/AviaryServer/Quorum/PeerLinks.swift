@@ -279,8 +279,7 @@ final class PeerLinks {
         case .finished(let batch):
             learner.logCursor.scan = nil
             learner.logCursor.position = batch?.end
-            let log = batch?.entries.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
-            events.deliver([.quorum(.logRead(log, link))])
+            events.deliver([.quorum(.logRead(batch?.entries, link))])
         }
     }
 }

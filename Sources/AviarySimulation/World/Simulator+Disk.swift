@@ -296,7 +296,7 @@ extension Simulator {
                 limitBytes: wire.isStreaming ? nil : 100_000, resumingAt: wire.logPosition,
                 in: files)
             wire.logPosition = batch?.end
-            proposals = batch?.entries.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
+            proposals = batch?.entries
         } catch {
             // Startup does not read logs older than its snapshot, so damage to them shows only now.
             if !members[server.member].wasDamaged {

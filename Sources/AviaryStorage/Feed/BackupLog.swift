@@ -117,7 +117,7 @@ package struct BackupLog<Files: FileSystem & ~Copyable>: ~Copyable {
     /// - Returns: false, with nothing appended, unless its entries continue the backup up to `next`.
     package mutating func append(_ piece: ByteBuffer, upTo next: FeedCursor) -> Bool {
         var (rest, last, time) = (piece, cursor.zxid, Int64(0))
-        var entries: [LoggedEntry] = []
+        var entries: [Proposal] = []
         while rest.readableBytes > 0 {
             guard let count = rest.readInteger(as: Int32.self),
                 let payload = rest.readSlice(length: Int(count))
@@ -126,12 +126,12 @@ package struct BackupLog<Files: FileSystem & ~Copyable>: ~Copyable {
             guard let header = try? LogEntry(from: &reader).header, header.zxid > last,
                 header.zxid.follows(last)
             else { return false }
-            entries.append(LoggedEntry(zxid: header.zxid, payload: payload))
+            entries.append(Proposal(zxid: header.zxid, bytes: payload))
             (last, time) = (header.zxid, header.time)
         }
         guard last == next.zxid else { return false }
         for entry in entries {
-            log.append(zxid: entry.zxid, payload: entry.payload.readableBytesSpan)
+            log.append(zxid: entry.zxid, payload: entry.bytes.readableBytesSpan)
         }
         openLog = openLog ?? entries.first?.zxid
         if !entries.isEmpty { lastLogged = Checkpoint(last, milliseconds: time) }

@@ -133,10 +133,10 @@ package struct FeedReader: Sendable {
                 anchor = (logged.zxid, try digest(in: batch, source, snapshots))
                 continue
             }
-            let entry = try decode(logged.payload)
+            let entry = try decode(logged.bytes)
             let own = FeedCursor(
                 history: history, of: entry, after: transactions.last?.cursor ?? cursor)
-            transactions.append(Transaction(entry: entry, payload: logged.payload, cursor: own))
+            transactions.append(Transaction(entry: entry, payload: logged.bytes, cursor: own))
         }
         // Without a later entry, the range ends at the start of an epoch.
         let next = transactions.first?.cursor.zxid ?? source.logged

@@ -133,7 +133,7 @@ extension LogHistory {
                 skippedBytes += exchange(&byteCounts.first, with: payload.readableBytes)
             }
             if byteCounts.rest < batchBytes {
-                batch.entries.append(LoggedEntry(zxid: zxid, payload: payload))
+                batch.entries.append(Proposal(zxid: zxid, bytes: payload))
                 batch.end = position
             } else {
                 skippedBytes += payload.readableBytes

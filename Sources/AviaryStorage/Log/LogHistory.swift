@@ -1,22 +1,11 @@
 package import AviaryWire
-package import NIOCore
-
-/// An encoded entry, as stored in the log and sent in a proposal: header, record and digest.
-package struct LoggedEntry: Hashable, Sendable {
-    package let zxid: Zxid
-    package let payload: ByteBuffer
-
-    package init(zxid: Zxid, payload: ByteBuffer) {
-        self.zxid = zxid
-        self.payload = payload
-    }
-}
+import NIOCore
 
 /// Reads committed history from the log, even while it is being appended to.
 package enum LogHistory {
     /// Consecutive entries, and the position of the last entry.
     package struct Batch: Sendable {
-        package var entries: [LoggedEntry] = []
+        package var entries: [Proposal] = []
         package var end: Position?
         /// Nil if the scan has read no entry at or before the start of its range.
         var digestSource: DigestSource?
@@ -95,7 +84,7 @@ struct RecentEntries: Sendable {
     private let limit: Int
     private let byteLimit: Int
     /// Dropped entries are nil, and precede `start`.
-    private var entries: [LoggedEntry?] = []
+    private var entries: [Proposal?] = []
     private var start = 0
     private var byteCount = 0
     private(set) var last: Zxid?
@@ -108,17 +97,17 @@ struct RecentEntries: Sendable {
     }
 
     /// The entries, in zxid order.
-    var all: [LoggedEntry] { entries.compactMap(\.self) }
+    var all: [Proposal] { entries.compactMap(\.self) }
 
-    mutating func append(_ entry: LoggedEntry) {
+    mutating func append(_ entry: Proposal) {
         if let last, !entry.zxid.follows(last) { removeAll() }
         last = entry.zxid
         if entry.zxid.counter == 0 { return }
         entries.append(entry)
-        byteCount += entry.payload.readableBytes
+        byteCount += entry.bytes.readableBytes
         while entries.count - start > limit || (byteCount > byteLimit && start < entries.count - 1)
         {
-            byteCount -= entries[start].take()?.payload.readableBytes ?? 0
+            byteCount -= entries[start].take()?.bytes.readableBytes ?? 0
             start += 1
         }
         if start > entries.count / 2 {

@@ -135,7 +135,7 @@ extension Recovery {
     private mutating func remember(_ zxid: Zxid, _ reader: LogReader) {
         if let last = recent.last, zxid <= last { return }
         if let start, zxid <= start.zxid && zxid.epoch != start.zxid.epoch { return }
-        recent.append(LoggedEntry(zxid: zxid, payload: reader.payload))
+        recent.append(Proposal(zxid: zxid, bytes: reader.payload))
     }
 
     private mutating func apply<Files: FileSystem & ~Copyable>(

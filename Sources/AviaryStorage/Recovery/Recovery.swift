@@ -56,7 +56,7 @@ package struct Recovery: Sendable {
     /// Source: FileTxnSnapLog.restore, ZooKeeper 3.9.5.
     package private(set) var isUninitialized = false
     /// The gap-free tail of the log, up to the tree's last transaction.
-    package private(set) var history: [LoggedEntry] = []
+    package private(set) var history: [Proposal] = []
     /// The lowest zxid to which the history can be truncated, because the loaded snapshot may
     /// contain transactions up to this zxid.
     package private(set) var floor = Zxid.zero

@@ -153,7 +153,7 @@ package struct MemberStartup: Sendable {
         (recovered.acceptedEpoch, recovered.currentEpoch) = (epochs.accepted, epochs.current)
         recovered.floor = recovery.floor
         recovered.summary?.last = last
-        recovered.proposals = recovery.history.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
+        recovered.proposals = recovery.history
         recovered.condition = try condition(after: last, in: files, hasPeers: hasPeers)
         let stored = try StoredMembership.load(from: files)
         try noteCorruptFiles(stored, in: files)

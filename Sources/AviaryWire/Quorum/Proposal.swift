@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// One proposed transaction. On the path of writes, transactions travel in a `ProposalRun`.
+/// One proposed or logged transaction. On the path of writes, transactions travel in a `ProposalRun`.
 package struct Proposal: Hashable, Sendable {
     package let zxid: Zxid
     /// Header, record and digest, as encoded in the log and on the wire.

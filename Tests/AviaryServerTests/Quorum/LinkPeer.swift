@@ -39,9 +39,7 @@ final class LinkPeer: Sendable {
         loop = group.next()
         links = NIOLoopBoundBox<PeerLinks?>.makeEmptyBox(
             valueType: PeerLinks.self, eventLoop: loop)
-        let batch = log.map {
-            LogHistory.Batch(entries: $0.map { LoggedEntry(zxid: $0.zxid, payload: $0.bytes) })
-        }
+        let batch = log.map { LogHistory.Batch(entries: $0) }
         let own = PeerAddress(
             id: id, quorum: [.any], election: Array(repeating: .any, count: addresses))
         let started = loop.flatSubmit { [self, loop] in
