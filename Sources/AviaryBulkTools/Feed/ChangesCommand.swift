@@ -80,13 +80,13 @@ struct ChangesCommand: AsyncParsableCommand {
         guard let cursorFile, let text = try FileText.read(cursorFile) else {
             return try FeedQuery(path: path, after: after).cursor()
         }
-        let words = text.split(whereSeparator: \.isWhitespace)
-        guard words.count == 1, FeedCursor(words[0].prefix(while: { $0 != "@" })) != nil else {
+        let words = text.split(whereSeparator: \.isWhitespace).map(String.init)
+        guard words.count == 1, FeedQuery.cursor(in: words[0]) != nil else {
             throw FeedError(
                 .malformed,
                 "\(cursorFile) does not hold a cursor; delete it to start again with the tree")
         }
-        return try FeedQuery(path: path, after: String(words[0])).cursor()
+        return try FeedQuery(path: path, after: words[0]).cursor()
     }
 
     private final class Printer: FeedConsumer {

@@ -28,8 +28,7 @@ package struct FeedQuery: Codable, Sendable {
     /// Reads `after`, which is a cursor alone, or one that `record` has bound to a path.
     package func cursor() throws(FeedError) -> FeedCursor? {
         guard let after else { return nil }
-        let text = after.prefix { $0 != "@" }
-        guard let cursor = FeedCursor(text) else {
+        guard let cursor = Self.cursor(in: after) else {
             throw FeedError(
                 .malformed,
                 "the cursor is malformed; pass the field cursor of an earlier line unchanged, or none"
@@ -37,13 +36,18 @@ package struct FeedQuery: Codable, Sendable {
         }
 
         // The reader of another path has never seen this path's nodes, and would not get them now.
-        guard text == after || after == record(cursor) else {
+        guard !after.contains("@") || after == record(cursor) else {
             throw FeedError(
                 .malformed,
                 "the cursor was saved for another path than \(Path(path ?? "/").shown); "
                     + "keep one cursor file for each path")
         }
         return cursor
+    }
+
+    /// The cursor in a `record` of any path; nil if it is malformed.
+    package static func cursor(in record: String) -> FeedCursor? {
+        FeedCursor(record.prefix { $0 != "@" })
     }
 
     /// The cursor with this query's path, for a cursor file. The path is in hexadecimal, so that
