@@ -45,7 +45,7 @@ struct Authenticator: Sendable {
         let (scheme, remote) = (packet.scheme ?? "", connections[slot].remote)
         // If the login is throttled, close without a reply: clients do not retry after an
         // authentication error.
-        guard admit(identities, scheme: scheme, from: remote, known, &context) else {
+        guard admitAuthPacket(identities, scheme: scheme, from: remote, known, &context) else {
             return connections.close(slot, .authenticationFailed(scheme: scheme), &context)
         }
         var answer = ReplyHeader(xid: header.xid, zxid: .zero)
@@ -86,12 +86,10 @@ struct Authenticator: Sendable {
         return isAdmitted
     }
 
-    mutating func admit(
+    mutating func admitAuthPacket(
         _ identities: [Identity]?, scheme: ByteString, from remote: RemoteAddress,
         _ known: KnownDigests, _ context: inout StepContext
-    )
-        -> Bool
-    {
+    ) -> Bool {
         guard let identities else {
             let name = ByteString(repairing: Array(scheme.bytes.prefix(32)))
             countFailure(LoginAttempt(scheme: name, from: remote), &context)

@@ -14,13 +14,14 @@ extension ServerCore {
     }
 
     /// Throttles an auth packet. `identities` is nil if the packet was refused.
-    package mutating func admit(
+    package mutating func admitAuthPacket(
         _ identities: [Identity]?, scheme: ByteString, from remote: RemoteAddress, at now: Now,
         into output: inout StepEffects
     ) -> Bool {
         enter(&output, at: now)
         defer { leave(&output) }
-        return authenticator.admit(identities, scheme: scheme, from: remote, knownDigests, &context)
+        return authenticator.admitAuthPacket(
+            identities, scheme: scheme, from: remote, knownDigests, &context)
     }
 
     /// Counts a rejected certificate or Kerberos ticket. These cannot be guessed, so they are not

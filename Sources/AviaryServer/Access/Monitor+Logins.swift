@@ -12,7 +12,7 @@ extension Monitor {
     ) throws(AccessRefusal) -> [Identity]? {
         let added = read { $0.identities(scheme: scheme, auth: auth, from: remote, own: own) }
         let isAdmitted = driver.enter { core, effects, now in
-            core.admit(added, scheme: scheme, from: remote, at: now, into: &effects)
+            core.admitAuthPacket(added, scheme: scheme, from: remote, at: now, into: &effects)
         }
         guard isAdmitted else { throw Self.throttled }
         return added
