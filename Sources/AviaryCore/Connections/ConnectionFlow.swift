@@ -120,6 +120,9 @@ struct ConnectionFlow: Sendable {
         BufferFloor.inputBytes &+ inputLease &+ (busyAt == nil ? 0 : BusyLease.inputBytes)
     }
 
+    /// The part of `inputCapacity` that is not filled.
+    var inputRoom: Int { @inline(__always) get { max(0, inputCapacity - input.byteCount) } }
+
     /// The part of the first frame that the connection has no room for.
     var unleasedFrameBytes: Int { max(0, input.firstFrameBytes - inputCapacity) }
 

@@ -34,14 +34,14 @@ extension ConnectionTable {
 
     /// How many bytes the driver may read from a connection's socket.
     mutating func readLimit(of slot: UInt32) -> Int {
-        let room = max(0, self[slot].flow.inputCapacity - self[slot].flow.input.byteCount)
+        let room = self[slot].flow.inputRoom
         switch self[slot].flow.pause {
         case nil: return room
         case .backlog,
             .memory where self[slot].flow.demand.missingBytes == 0:
             // The client may be blocked in a send, and its pings are behind its requests.
             if room == 0 { leaseReadAhead(to: slot) }
-            return max(0, self[slot].flow.inputCapacity - self[slot].flow.input.byteCount)
+            return self[slot].flow.inputRoom
         case .turn, .login, .rate, .window, .memory, .election, .stop:
             // Requests are waiting already, so a short read would only cost a system call.
             return self[slot].flow.busyAt != nil && room < BusyLease.readBytes ? 0 : room
@@ -116,8 +116,7 @@ extension ConnectionTable {
 
         let lease = self[slot].flow.inputLease
         if lease == 0 { return }
-        let room = self[slot].flow.inputCapacity - self[slot].flow.input.byteCount
-        leaseInput(-min(lease, max(0, room)), to: slot)
+        leaseInput(-min(lease, self[slot].flow.inputRoom), to: slot)
         self[slot].flow.input.shrink()
     }
 
