@@ -25,8 +25,10 @@ struct BlockedIdentityTests {
             var body = ByteBuffer()
             body.writeCreate("/n\(cxid)")
             let request = ForwardedRequest(
-                session: session, cxid: cxid, type: OpCode.create.rawValue,
-                body: body.readableBytesSpan, identities: identities)
+                RequestRun.Header(
+                    session: session, cxid: cxid, type: OpCode.create.rawValue,
+                    identities: identities),
+                body: body.readableBytesSpan)
             harness.fromLearner(.request(request))
         }
 

@@ -155,13 +155,15 @@ extension ForwardedRequest {
     /// As a client at another server asked for it.
     init(
         _ code: OpCode, session: SessionID, cxid: Int32,
+        identities: [Identity]? = [Identity(scheme: "ip", id: "127.0.0.1")],
         _ body: (inout ByteBuffer) -> Void = { _ in }
     ) {
         var buffer = ByteBuffer()
         body(&buffer)
         self.init(
-            session: session, cxid: cxid, type: code.rawValue, body: buffer.readableBytesSpan,
-            identities: [Identity(scheme: "ip", id: "127.0.0.1")])
+            RequestRun.Header(
+                session: session, cxid: cxid, type: code.rawValue, identities: identities),
+            body: buffer.readableBytesSpan)
     }
 }
 

@@ -86,7 +86,8 @@ struct ExtensionSupportTests {
         let body = Part.multi([Part(.checkNotExists, "/a")]).body
         for type in [OpCode.multi.rawValue, ForwardedRequest.extendedMultiType] {
             let request = ForwardedRequest(
-                session: session, cxid: 1, type: type, body: body.readableBytesSpan, identities: [])
+                RequestRun.Header(session: session, cxid: 1, type: type, identities: []),
+                body: body.readableBytesSpan)
             harness.fromLearner(.request(request))
         }
         #expect(harness.appended.map(\.header.type) == [.createSession, .error, .multi])

@@ -16,7 +16,7 @@ struct FollowerPitfallTests {
     ) throws -> TestClient {
         let client = try #require(harness.connect())
         client.shake(timeout: timeout)
-        guard let request = harness.saidToLeader().last?.forwarded.last else {
+        guard let request = harness.saidToLeader().last?.forwarded.last?.header else {
             Issue.record("a session is asked for at the leader")
             return client
         }
@@ -145,7 +145,7 @@ struct FollowerPitfallTests {
             }
             MultiHeader.end.write(to: &body)
         }
-        guard let request = harness.saidToLeader().last?.forwarded.last else {
+        guard let request = harness.saidToLeader().last?.forwarded.last?.header else {
             Issue.record("the leader is asked")
             return
         }
@@ -241,7 +241,7 @@ struct FollowerPitfallTests {
         harness.peers.removeAll()
         let first = one.send(.create) { $0.writeCreate("/one") }
         let second = two.send(.create) { $0.writeCreate("/two") }
-        guard let asked = harness.saidToLeader().first?.forwarded.first else {
+        guard let asked = harness.saidToLeader().first?.forwarded.first?.header else {
             Issue.record("a write goes to the leader")
             return
         }

@@ -84,6 +84,7 @@ final class HoldingFollower {
 
     /// The xids that were forwarded since the last call.
     func forwardedWrites() -> [Int32] {
-        harness.saidToLeader().flatMap(\.forwarded).filter { $0.header.opCode != .sync }.map(\.cxid)
+        let requests = harness.saidToLeader().flatMap(\.forwarded).map(\.header)
+        return requests.filter { $0.opCode != .sync }.map(\.cxid)
     }
 }

@@ -43,7 +43,8 @@ struct LeaderPitfallTests {
     ) throws {
         let harness = leader()
         let request = ForwardedRequest(
-            session: session, cxid: 7, type: type, body: RawSpan(), identities: nil)
+            RequestRun.Header(session: session, cxid: 7, type: type, identities: nil),
+            body: RawSpan())
         harness.fromLearner(.request(request))
         let entry = try #require(proposed(harness.saidToLearners()).first)
         #expect(entry.header.type == .error)
@@ -113,8 +114,8 @@ struct LeaderPitfallTests {
         ]
         for request in requests { harness.fromLearner(.request(request)) }
         let entries = proposed(harness.saidToLearners())
-        #expect(entries.map(\.header.session) == requests.map(\.session))
-        #expect(entries.map(\.header.cxid) == requests.map(\.cxid))
+        #expect(entries.map(\.header.session) == requests.map(\.header.session))
+        #expect(entries.map(\.header.cxid) == requests.map(\.header.cxid))
         let isError = entries.map { $0.header.type == .error }
         #expect(isError == [false, true, true, true, true, true, false])
     }
@@ -129,10 +130,11 @@ struct LeaderPitfallTests {
         _ = harness.saidToLearners()
         let identities = [Identity(scheme: "digest", id: "user:secret")]
         for (cxid, known) in [(2, nil), (3, identities)] as [(Int32, [Identity]?)] {
-            var request = ForwardedRequest(.setData, session: session, cxid: cxid) {
+            let request = ForwardedRequest(
+                .setData, session: session, cxid: cxid, identities: known
+            ) {
                 $0.writeSet("/secret", "x")
             }
-            request.identities = known
             harness.fromLearner(.request(request))
         }
         let types = proposed(harness.saidToLearners()).map(\.header.type)

@@ -96,7 +96,7 @@ struct RecordedLeaderTests {
             switch message.content {
             case .vote(let vote): harness.step(.quorum(.vote(vote, from: message.sender)))
             case .fromLearner(let said):
-                if let request = said.forwarded.first {
+                if let request = said.forwarded.first?.header {
                     harness.now.wallMilliseconds = clock(of: request, at: time, in: recording)
                 }
                 let before = harness.peers.count
@@ -112,7 +112,7 @@ struct RecordedLeaderTests {
 
     /// What the leader's clock showed when it made a transaction of a request.
     private static func clock(
-        of request: ForwardedRequest, at time: Int64, in recording: Recording
+        of request: RequestRun.Header, at time: Int64, in recording: Recording
     ) -> Int64 {
         for message in recording.messages where message.time >= time {
             guard case .fromLeader(let said) = message.content,

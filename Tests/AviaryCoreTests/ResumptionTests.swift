@@ -78,7 +78,7 @@ struct ResumptionTests {
         harness.fromLeader(.revalidated(session, isValid: true))
         client.send(.create) { $0.writeCreate("/taken") }
         #expect(client.connectResponse() == nil)
-        guard let request = harness.saidToLeader().last?.forwarded.last else {
+        guard let request = harness.saidToLeader().last?.forwarded.last?.header else {
             Issue.record("the observer has forwarded no request")
             return
         }

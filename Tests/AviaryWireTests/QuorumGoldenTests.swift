@@ -96,9 +96,9 @@ struct QuorumGoldenTests {
                 #expect(epoch == (message.fields["currentEpoch"] as? Int).map(Int32.init))
             case .requests(let run):
                 let request = try #require(run.requests.first)
-                #expect(request.session.description == message.fields["session"] as? String)
-                #expect(request.cxid == (message.fields["cxid"] as? Int).map(Int32.init))
-                #expect(request.type == (message.fields["op"] as? Int).map(Int32.init))
+                #expect(request.header.session.description == message.fields["session"] as? String)
+                #expect(request.header.cxid == (message.fields["cxid"] as? Int).map(Int32.init))
+                #expect(request.header.type == (message.fields["op"] as? Int).map(Int32.init))
                 #expect(request.body.byteCount == message.fields["body_len"] as? Int)
             case .ping(_, let touched):
                 #expect(touched.count == (message.fields["touch"] as? [Any])?.count ?? 0)

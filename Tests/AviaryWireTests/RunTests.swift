@@ -118,7 +118,8 @@ struct RunTests {
     @Test func `the requests before a truncated one are delivered, each with its identities`() {
         let requests = [nil, [Identity(scheme: "ip", id: "a")], []].enumerated().map {
             ForwardedRequest(
-                session: SessionID(1), cxid: Int32($0), type: 5, body: RawSpan(), identities: $1)
+                RequestRun.Header(session: SessionID(1), cxid: Int32($0), type: 5, identities: $1),
+                body: RawSpan())
         }
         var arrived = PacketBuffer { bytes in
             for request in requests { LearnerMessage.request(request).write(to: &bytes) }

@@ -108,14 +108,18 @@ extension ForwardedRequest {
     init(syncing session: SessionID, cxid: Int32 = 0) {
         var body = ByteBuffer()
         body.writeJute(Path.root.bytes)
-        self.init(
-            session: session, cxid: cxid, type: OpCode.sync.rawValue, body: body.readableBytesSpan,
-            identities: nil)
+        self.init(own: .sync, session: session, cxid: cxid, body: body)
     }
 
     init(creating session: SessionID, timeoutMilliseconds: Int32) {
+        let body = ByteBuffer(integer: timeoutMilliseconds)
+        self.init(own: .createSession, session: session, cxid: 0, body: body)
+    }
+
+    /// A request that the server itself originates.
+    init(own code: OpCode, session: SessionID, cxid: Int32, body: ByteBuffer = ByteBuffer()) {
         self.init(
-            session: session, cxid: 0, type: OpCode.createSession.rawValue,
-            body: ByteBuffer(integer: timeoutMilliseconds).readableBytesSpan, identities: nil)
+            RequestRun.Header(session: session, cxid: cxid, type: code.rawValue, identities: nil),
+            body: body.readableBytesSpan)
     }
 }

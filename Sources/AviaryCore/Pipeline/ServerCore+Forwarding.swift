@@ -12,7 +12,8 @@ extension ServerCore {
         guard let code = request.header.opCode else { return }
         forwarded.add(
             ForwardedRequests.Write(
-                session: request.session, cxid: request.cxid, request: code, requestedCodes: nil,
+                session: request.header.session, cxid: request.header.cxid, request: code,
+                requestedCodes: nil,
                 connection: connection, arrivedAt: now.monotonicMilliseconds))
         send(request)
     }
@@ -33,10 +34,11 @@ extension ServerCore {
         let body = reader.span(reader.position..<reader.position + reader.remaining)
         let session = connections[slot].session
         if code == .sync {
-            let request = ForwardedRequest(
-                session: session, cxid: header.xid, type: code.rawValue, body: body,
+            let request = RequestRun.Header(
+                session: session, cxid: header.xid, type: code.rawValue,
                 identities: connections[slot].identities)
-            return forwardSync(request, reader, on: slot, reply: &reply)
+            return forwardSync(
+                ForwardedRequest(request, body: body), reader, on: slot, reply: &reply)
         }
 
         // The reply to Keeper's extensions has a form that the transaction does not show.
@@ -69,14 +71,14 @@ extension ServerCore {
     ) {
         var reader = body
         guard let sync = try? PathRequest(from: &reader) else {
-            refuse(request.cxid, .marshallingError, on: slot, reply: &reply)
+            refuse(request.header.cxid, .marshallingError, on: slot, reply: &reply)
             return
         }
         awaitLeader(body, cost: request.body.byteCount, on: slot)
         let waiting = InFlight.Barrier(
             work: .sync(path: sync.path),
             caller: InFlight.Caller(
-                request: .sync, xid: request.cxid, connection: connections[slot].id,
+                request: .sync, xid: request.header.cxid, connection: connections[slot].id,
                 arrivedAt: now.monotonicMilliseconds))
         forwarded.syncs.append(.client(waiting))
         send(request)

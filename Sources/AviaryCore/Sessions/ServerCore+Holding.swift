@@ -91,10 +91,7 @@ extension ServerCore {
     private mutating func resubmitClose(of id: SessionID) {
         let xid = TxnHeader.resubmittedCloseCxid
         if isLearner {
-            let request = ForwardedRequest(
-                session: id, cxid: xid, type: OpCode.closeSession.rawValue, body: RawSpan(),
-                identities: nil)
-            forward(request, for: nil)
+            forward(ForwardedRequest(own: .closeSession, session: id, cxid: xid), for: nil)
         } else if let session = sessions[id], !session.isClosing, session.movedAt == .zero {
             proposeClose(of: id, xid: xid, for: nil)
         }

@@ -147,7 +147,7 @@ extension Simulator {
             server.inherited.remove(session)
         case .reclaim(let sessions, _): server.inherited.subtract(sessions.map(\.session))
         case .requests(let run):
-            for request in run.requests {
+            for request in run.requests.map(\.header) {
                 if request.type == OpCode.createSession.rawValue {
                     server.lastContact[request.session] = now
                 } else {

@@ -208,7 +208,7 @@ extension Simulator {
         checkRoundTrip(of: message)
         var bytes = ByteBuffer()
         if sabotage == .skipsSettling, case .requests(let run) = message,
-            run.requests.map(\.session) == [.none]
+            run.requests.map(\.header.session) == [.none]
         {
             LeaderMessage.sync.write(to: &bytes)
             return send(bytes, from: .acceptor, on: wire)
@@ -235,16 +235,17 @@ extension Simulator {
     /// Tests/Pitfalls.md).
     private func addForeign(_ message: LearnerMessage, to bytes: inout ByteBuffer) {
         guard knobs.hasForeignRequests, case .requests(let run) = message,
-            var request = run.requests.last, oneIn(10)
+            let request = run.requests.last, oneIn(10)
         else { return }
         statistics[.foreignRequests] += 1
         let isCheck = oneIn(2)
-        request = ForwardedRequest(
-            session: request.session,
+        let header = RequestRun.Header(
+            session: request.header.session,
             cxid: isCheck ? Self.foreignCheckXid : Self.foreignCheckXid - 1,
             type: isCheck ? OpCode.check.rawValue : Int32(random.below(200)) + 200,
-            body: request.body, identities: request.identities)
-        LearnerMessage.requests(RequestRun(request)).write(to: &bytes)
+            identities: request.header.identities)
+        let foreign = ForwardedRequest(header, body: request.body)
+        LearnerMessage.requests(RequestRun(foreign)).write(to: &bytes)
     }
 
     func readFromLeader(_ wire: Wire, _ link: LinkID, _ server: LiveServer) {

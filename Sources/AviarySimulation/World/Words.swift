@@ -5,7 +5,7 @@ extension LearnerMessage {
     var words: String {
         switch self {
         case .requests(let run):
-            run.requests.map { "request \($0.type) of \($0.session) cxid \($0.cxid)" }
+            run.requests.map(\.header).map { "request \($0.type) of \($0.session) cxid \($0.cxid)" }
                 .joined(separator: ", ")
         default: "\(self)"
         }

@@ -63,31 +63,16 @@ package struct SessionTouch: Hashable, Sendable {
 
 /// A client's write or sync that a learner forwards to the leader.
 package struct ForwardedRequest: Hashable, Sendable {
-    package var session: SessionID
-    package var cxid: Int32
-    /// The raw op code, which need not be a known `OpCode`.
-    package var type: Int32
-    /// The connection's identities. Nil for a request that the server itself originates.
-    package var identities: [Identity]?
+    package let header: RequestRun.Header
     private let record: ByteBuffer
 
     /// The type of a multi that contains Keeper's extensions. Apache's learners forward any multi
     /// without parsing it, so the leader rejects extensions in a multi of the usual type.
     package static let extendedMultiType: Int32 = 0x4156_000e
 
-    /// - Parameter body: the request's record.
-    package init(
-        session: SessionID, cxid: Int32, type: Int32, body: RawSpan, identities: [Identity]?
-    ) {
-        self.session = session
-        self.cxid = cxid
-        self.type = type
-        self.identities = identities
+    package init(_ header: RequestRun.Header, body: RawSpan) {
+        self.header = header
         record = ByteBuffer(copying: body)
-    }
-
-    package var header: RequestRun.Header {
-        RequestRun.Header(session: session, cxid: cxid, type: type, identities: identities)
     }
 
     /// The request's record.

@@ -3,14 +3,16 @@ import NIOCore
 /// Requests that a learner forwards together, as their packets in one buffer. The learner writes its
 /// clients' requests straight into it, and the leader's run is a slice of its socket read.
 package struct RequestRun: Hashable, Sendable {
-    /// A request without its record; see `ForwardedRequest` for the fields.
-    package struct Header: Sendable {
+    /// A request without its record.
+    package struct Header: Hashable, Sendable {
         /// The bytes of a packet's data before the record: the session, the cxid and the type.
         static let byteCount = 16
 
         package let session: SessionID
         package let cxid: Int32
+        /// The raw op code, which need not be a known `OpCode`.
         package let type: Int32
+        /// The connection's identities. Nil for a request that the server itself originates.
         package let identities: [Identity]?
 
         package init(session: SessionID, cxid: Int32, type: Int32, identities: [Identity]?) {
@@ -113,10 +115,7 @@ package struct RequestRun: Hashable, Sendable {
         var (rest, memo) = (self, IdentityMemo())
         var requests: [ForwardedRequest] = []
         rest.removeFirst(&memo) { header, body in
-            requests.append(
-                ForwardedRequest(
-                    session: header.session, cxid: header.cxid, type: header.type, body: body,
-                    identities: header.identities))
+            requests.append(ForwardedRequest(header, body: body))
             return true
         }
         return requests

@@ -56,8 +56,8 @@ struct QuorumLinksTests {
             #expect(learner.heard == ["leader 1"] + expected)
 
             let request = ForwardedRequest(
-                session: SessionID(1), cxid: 1, type: 1, body: Self.entry(large).readableBytesSpan,
-                identities: nil)
+                RequestRun.Header(session: SessionID(1), cxid: 1, type: 1, identities: nil),
+                body: Self.entry(large).readableBytesSpan)
             try await learner.order(
                 .sendToLeader(.request(request), LinkID(1)),
                 .sendToLeader(.ack(Zxid(20)), LinkID(1)))

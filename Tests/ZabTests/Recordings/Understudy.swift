@@ -170,7 +170,7 @@ struct Understudy: ~Copyable {
         case .answerPing(let zxid, _): sayToLeader(.ping(zxid, touched: []))
         case .connect(_, let link): leaderLink = link
         case .receivedFromLearner(.requests(let run), _, let link):
-            guard run.requests.map(\.type) == [OpCode.sync.rawValue] else { return }
+            guard run.requests.map(\.header.type) == [OpCode.sync.rawValue] else { return }
             if peer.role == .leading {
                 done.append(.answerSync(link))
             } else {
