@@ -171,11 +171,11 @@ package struct QuorumPeer: ~Copyable, Sendable {
     }
 
     /// Whether this learner's leader understands Aviary's own packets.
-    package var followsAviary: Bool { phase.learner?.capabilities.hasHeartbeats == true }
+    package var followsAviary: Bool { phase.learner?.followsAviary == true }
 
     /// Whether connections are held, and the current leader logs each move of a session.
     package var logsMoves: Bool {
-        settings.holdsConnections && phase.learner?.capabilities.logsMoves != false
+        settings.holdsConnections && phase.learner?.masterLogsMoves != false
     }
 
     /// Whether the log has every move of a session since the start of an epoch whose leader logged
@@ -184,7 +184,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         let others = membership.verifier.voters.filter { $0 != settings.server }
         return logsMoves
             && (phase.epoch <= epoch + 1
-                || others.allSatisfy { election.peers.capabilities[$0]?.logsMoves == true })
+                || others.allSatisfy { election.peers.summaries[$0]?.logsMoves == true })
     }
 
     /// Asks the next leaders not to send a snapshot before this time, in monotonic milliseconds.

@@ -65,8 +65,7 @@ extension QuorumSettings {
     /// How long a deposed leader and its learners may serve beside a new leader: one timeout for
     /// the old leader to notice, and another for its learners to notice.
     ///
-    /// - Parameter hasLegacyVoters: whether the old leader may run Apache or an earlier release,
-    ///   and so wait for `syncLimit`.
+    /// - Parameter hasLegacyVoters: whether the old leader may run Apache, and so wait for `syncLimit`.
     func overlap(hasLegacyVoters: Bool) -> Int64 {
         hasLegacyVoters ? syncTime + max(tickTime, silenceLimit) : 2 * silenceLimit
     }

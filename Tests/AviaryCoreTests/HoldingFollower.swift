@@ -50,6 +50,7 @@ final class HoldingFollower {
         harness.step(.quorum(.leaderConnected(link)))
         var summary = LogSummary(logEndingWith: last, in: 1)
         (summary.leaderTimeout, summary.logsMoves) = (1500, logsMoves)
+        summary.status = .init(.complete, isNew: false, incarnation: 1)
         receive(
             .leaderInfo(zxid(1, 0), protocolVersion: LearnerInfo.currentProtocol, summary: summary),
             .diff(last))

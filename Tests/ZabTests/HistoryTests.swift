@@ -45,7 +45,7 @@ struct HistoryTests {
     @Test func `a voter backs no candidate with another history, regardless of its epoch`() {
         for epoch in [1, 900] as [Int64] {
             let last = zxid(epoch, 4)
-            let other = LogSummary(lineage: lineage(epoch, 99), last: last, committed: last)
+            let other = LogSummary(lineage: lineage(epoch, 99), last: last, committed: last).sent()
             var bench = old()
             bench.step(.started)
             bench.step(.vote(vote(2, last, epoch: epoch, summary: other), from: ServerID(2)))
@@ -60,7 +60,7 @@ struct HistoryTests {
     @Test func `two voters that refuse each other's votes report the conflict`() {
         var later = lineage(5, 55)
         later.enter(6, nonce: 66, after: zxid(5, 6))
-        let other = LogSummary(lineage: later, last: zxid(6, 1), committed: zxid(6, 0))
+        let other = LogSummary(lineage: later, last: zxid(6, 1), committed: zxid(6, 0)).sent()
         var bench = old()
         bench.step(.started)
         bench.step(.vote(vote(2, other.last, epoch: 6, summary: other), from: ServerID(2)))
@@ -71,7 +71,7 @@ struct HistoryTests {
 
     @Test func `a member with another history does not join a serving ensemble`() {
         let last = zxid(900, 4)
-        let other = LogSummary(lineage: lineage(900, 99), last: last, committed: last)
+        let other = LogSummary(lineage: lineage(900, 99), last: last, committed: last).sent()
         var bench = old()
         bench.step(.started)
         bench.step(
@@ -91,6 +91,7 @@ struct HistoryTests {
         bench.elect(2, with: 2, epoch: 6)
         bench.step(.leaderConnected(LinkID(1)))
         let other = LogSummary(lineage: lineage(6, 99), last: zxid(6, 4), committed: zxid(6, 4))
+            .sent()
         let effects = bench.fromLeader(
             .leaderInfo(zxid(7, 0), protocolVersion: 0x1_0000, summary: other))
         #expect(effects == [.disconnectLeader(LinkID(1))])
@@ -104,7 +105,7 @@ struct HistoryTests {
     func `a recovering learner asks for a snapshot`(isRecovering: Bool) {
         var bench = PeerBench(1, with: .empty, isRecovering ? nil : .complete)
         let last = zxid(5, 7)
-        let summary = LogSummary(lineage: lineage(5, 99), last: last, committed: last)
+        let summary = LogSummary(lineage: lineage(5, 99), last: last, committed: last).sent()
         bench.step(
             .vote(vote(2, last, epoch: 5, state: .following, summary: summary), from: ServerID(3)))
         bench.step(
@@ -127,7 +128,7 @@ struct HistoryTests {
         var bench = PeerBench(1, recovered: recovered)
         bench.elect(3, with: 3, epoch: 4)
         bench.step(.leaderConnected(LinkID(1)))
-        let lost = LogSummary(lineage: lineage(5, 55), last: .zero, committed: .zero)
+        let lost = LogSummary(lineage: lineage(5, 55), last: .zero, committed: .zero).sent()
         _ = bench.fromLeader(.leaderInfo(zxid(5, 0), protocolVersion: 0x1_0000, summary: lost))
         bench.step(.epochsSaved)
         _ = bench.fromLeader(.snap(zxid(5, 0)))
@@ -144,6 +145,7 @@ struct HistoryTests {
             bench.step(.vote(next, from: ServerID(2))) == [.connect(to: ServerID(2), LinkID(2))])
         bench.step(.leaderConnected(LinkID(2)))
         let other = LogSummary(lineage: lineage(5, 99), last: zxid(5, 9), committed: zxid(5, 9))
+            .sent()
         bench.step(
             .receivedFromLeader(
                 [.leaderInfo(zxid(7, 0), protocolVersion: 0x1_0000, summary: other)], LinkID(2)))
@@ -159,6 +161,7 @@ struct HistoryTests {
         bench.elect(3, with: 3, epoch: 5)
         bench.step(.leaderConnected(LinkID(1)))
         let summary = LogSummary(lineage: lineage(6, 66), last: zxid(5, 9), committed: zxid(5, 7))
+            .sent()
         _ = bench.fromLeader(.leaderInfo(zxid(6, 0), protocolVersion: 0x1_0000, summary: summary))
         bench.step(.epochsSaved)
         _ = bench.fromLeader(.snap(zxid(5, 9)))
@@ -228,7 +231,7 @@ struct HistoryTests {
 
     @Test func `a leader is not deposed by a voter with another history`() {
         let last = zxid(5, 7)
-        let known = LogSummary(lineage: lineage(5, 55), last: last, committed: last)
+        let known = LogSummary(lineage: lineage(5, 55), last: last, committed: last).sent()
         for (summary, heard) in [(known, nil), (nil, vote(2, last, epoch: 5))]
             as [(LogSummary?, Notification?)]
         {

@@ -24,6 +24,14 @@ extension LogSummary {
         return summary
     }
 
+    /// This log, as a complete Aviary member reports it.
+    func sent(leaderTimeout: Int64 = 1500) -> LogSummary {
+        var summary = self
+        summary.leaderTimeout = leaderTimeout
+        summary.status = Status(.complete, isNew: !hasData, incarnation: 1)
+        return summary
+    }
+
     static let empty = without(.recovering, isNew: true)
     static let damaged = without(.damaged, isNew: false)
     static let foreign = complete(upTo: zxid(9, 4), id: HistoryID(value: 99, epoch: 9))

@@ -69,15 +69,6 @@ struct RecoveryRuleTests {
         #expect(bench.savedEpochs?.accepted == 6 && bench.invited == [2])
     }
 
-    @Test func `a recovering voter of an earlier release does not count towards a quorum`() {
-        var blank = LogSummary.empty
-        blank.status = nil
-        var bench = PeerBench(3, with: .complete())
-        bench.win(as: 3, with: [1: blank])
-        bench.introduce(1, blank)
-        #expect(bench.ordered == [])
-    }
-
     @Test func `the best survivor leads once every voter has promised, in an epoch from the clock`()
     {
         var bench = PeerBench(3, with: .complete())

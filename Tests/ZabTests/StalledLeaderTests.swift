@@ -15,8 +15,7 @@ struct StalledLeaderTests {
             $0.tickTime = 2000
             change(&$0)
         }
-        var summary = LogSummary(last: .zero, committed: .zero)
-        summary.leaderTimeout = leaderTimeout
+        let summary = leaderTimeout.map(LogSummary(last: .zero, committed: .zero).sent)
         bench.elect(3, with: 3)
         bench.step(.leaderConnected(LinkID(1)))
         _ = bench.fromLeader(.leaderInfo(zxid(1, 0), protocolVersion: 0x1_0000, summary: summary))
@@ -48,7 +47,7 @@ struct StalledLeaderTests {
     }
 
     private func hearLooking(_ server: Int64, _ bench: inout PeerBench, isBlank: Bool = false) {
-        let summary = isBlank ? .empty : LogSummary(logEndingWith: .zero, in: 1)
+        let summary = isBlank ? .empty : LogSummary(logEndingWith: .zero, in: 1).sent()
         let vote = Notification(
             state: .looking, leader: ServerID(server), zxid: .zero, electionEpoch: 2, peerEpoch: 1,
             configuration: nil, summary: summary)
@@ -93,8 +92,7 @@ struct StalledLeaderTests {
 
     @Test func `a follower applies a long history in batches before it acknowledges it`() {
         var bench = PeerBench(1) { $0.batchByteLimit = 16 }
-        var summary = LogSummary(last: zxid(1, 5), committed: zxid(1, 5))
-        summary.leaderTimeout = 1500
+        let summary = LogSummary(last: zxid(1, 5), committed: zxid(1, 5)).sent()
         bench.elect(3, with: 3)
         bench.step(.leaderConnected(LinkID(1)))
         _ = bench.fromLeader(.leaderInfo(zxid(1, 0), protocolVersion: 0x1_0000, summary: summary))

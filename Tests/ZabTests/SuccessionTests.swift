@@ -24,8 +24,8 @@ struct SuccessionTests {
         settings.holdsConnections = obstacle != .noHolding
         let start = Instant(milliseconds: 0)
         var leader = Leader(alone: settings, lastZxid: .zero)
-        var summary = LogSummary(last: .zero, committed: .zero)
-        (summary.logsMoves, summary.leaderTimeout) = (true, 1500)
+        var summary = LogSummary(last: .zero, committed: .zero).sent()
+        summary.logsMoves = true
         for id in present + [4] {
             var handler = LearnerHandler(link: LinkID(UInt64(id)), at: start, deadline: start)
             (handler.server, handler.isObserver) = (ServerID(id), id == 4)

@@ -56,8 +56,7 @@ struct TimeoutTests {
     @Test(arguments: [(1500, 1500), (4000, 4000), (nil, 10_000)] as [(Int64?, Int64)])
     func `a follower waits as long as its leader may keep serving`(announced: Int64?, wait: Int64) {
         var bench = PeerBench(1) { $0.tickTime = 2000 }
-        var summary = LogSummary(last: .zero, committed: .zero)
-        summary.leaderTimeout = announced
+        let summary = announced.map(LogSummary(last: .zero, committed: .zero).sent)
         bench.elect(3, with: 3)
         bench.step(.leaderConnected(LinkID(1)))
         _ = bench.fromLeader(.leaderInfo(zxid(1, 0), protocolVersion: 0x1_0000, summary: summary))

@@ -48,6 +48,7 @@ extension WireError {
         case .lengthOutOfBounds(let length): "invalid length \(length)"
         case .unexpectedNull: "a part of it is missing"
         case .unknownType(let type): "it has an unknown type, \(type)"
+        case .outdatedMember: "it is from an outdated release"
         }
     }
 }

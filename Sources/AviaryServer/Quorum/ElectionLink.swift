@@ -152,6 +152,8 @@ final class ElectionLink: ChannelInboundHandler {
         while let frame = try received.takeFrame() {
             switch frame {
             case .vote(let vote): votes.append(.quorum(.vote(vote, from: server)))
+            // The link stays open, because the member would reconnect for each vote.
+            case .unreadable(.outdatedMember): links.outdated.report(server)
             case .unreadable(let error):
                 links.logger.debug(
                     "malformed vote",

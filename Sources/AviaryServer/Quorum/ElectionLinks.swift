@@ -36,6 +36,7 @@ final class ElectionLinks {
 
     let events: LinkEvents
     let logger: Logger
+    let outdated: OutdatedMemberLog
     var members: [ServerID: PeerAddress]
     /// Supplies the replies to status requests.
     var words: FourLetterWords?
@@ -52,7 +53,8 @@ final class ElectionLinks {
 
     init(
         own: ServerID, members: [ServerID: PeerAddress], _ settings: PeerLinkSettings,
-        _ security: MemberSecurity, on loop: any EventLoop, events: LinkEvents, logger: Logger
+        _ security: MemberSecurity, on loop: any EventLoop, events: LinkEvents,
+        outdated: OutdatedMemberLog, logger: Logger
     ) {
         self.own = own
         self.security = security
@@ -60,6 +62,7 @@ final class ElectionLinks {
         self.settings = settings
         self.loop = loop
         self.events = events
+        self.outdated = outdated
         self.logger = logger
     }
 

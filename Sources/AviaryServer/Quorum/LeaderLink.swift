@@ -103,7 +103,11 @@ final class LeaderLink: ChannelDuplexHandler {
         packets.tidy()
         self.packets = packets
         links.events.deliver(events)
-        if let failure { fail(packetText(of: failure)) }
+        guard let failure else { return }
+        guard case WireError.outdatedMember = failure else { return fail(packetText(of: failure)) }
+        links.outdated.report(server)
+        end(plainText(of: failure))
+        writer.close(resets: true)
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {

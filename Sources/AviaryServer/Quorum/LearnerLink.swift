@@ -189,7 +189,11 @@ final class LearnerLink: ChannelInboundHandler {
             events.append(.quorum(.learnerSending(id)))
         }
         links.events.deliver(events)
-        if let failure {
+        if case .outdatedMember(let claimed?) = failure {
+            links.outdated.report(ServerID(claimed))
+            end()
+            writer.close()
+        } else if let failure {
             fail(isIntroduced ? packetText(of: failure) : "malformed packet (\(failure.words))")
         }
     }

@@ -21,6 +21,7 @@ final class LearnerLinks {
 
     let events: LinkEvents
     let logger: Logger
+    let outdated: OutdatedMemberLog
     private let settings: PeerLinkSettings
     private var welcome = Welcome.parking
     /// Whether this server is connected or connecting to a leader. If so, it accepts no learners
@@ -40,9 +41,13 @@ final class LearnerLinks {
     /// Collects statistics of the send queues.
     var queues: LearnerQueues?
 
-    init(_ settings: PeerLinkSettings, events: LinkEvents, logger: Logger) {
+    init(
+        _ settings: PeerLinkSettings, events: LinkEvents, outdated: OutdatedMemberLog,
+        logger: Logger
+    ) {
         self.settings = settings
         self.events = events
+        self.outdated = outdated
         self.logger = logger
     }
 

@@ -187,7 +187,7 @@ struct SnapshotReader {
             switch error {
             case .truncated: false
             case .lengthOutOfBounds(let length): length < 0 || Int(length) > rest
-            case .unexpectedNull, .unknownType: true
+            case .unexpectedNull, .unknownType, .outdatedMember: true
             }
         guard !isHopeless, inWindow < rest else {
             throw damage(files, "is corrupt", cause: "\(error)")

@@ -152,7 +152,7 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
             switch error {
             case .truncated: true
             case .lengthOutOfBounds(let length): length >= 0 && Int(length) <= limit
-            case .unexpectedNull, .unknownType: false
+            case .unexpectedNull, .unknownType, .outdatedMember: false
             }
         if !isHopeful { throw refusal("is corrupt", cause: "\(error)") }
         if readableByteCount >= recordLimit {

@@ -8,4 +8,7 @@
     case unexpectedNull
     /// A type, mode or operation code that the record does not allow.
     case unknownType(Int32)
+    /// The sender runs a release of Aviary that is too old to be a member. The id is nil if the record
+    /// has none.
+    case outdatedMember(id: Int64?)
 }

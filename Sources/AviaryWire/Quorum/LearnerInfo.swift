@@ -25,7 +25,7 @@ package struct LearnerInfo: WireRecord, Hashable {
         server = ServerID(try reader.readLong())
         protocolVersion = reader.remaining >= 4 ? try reader.readInt() : nil
         configurationVersion = reader.remaining >= 8 ? Zxid(try reader.readLong()) : nil
-        summary = try LogSummary(following: &reader)
+        summary = try LogSummary(following: &reader, from: server)
     }
 
     package func write(to buffer: inout ByteBuffer) {

@@ -24,11 +24,10 @@ package struct Lineage: Hashable, Sendable {
         /// Whether committed writes may be missing before this epoch (rule 10 of Sources/Zab/protocol.md).
         package var followsLoss: Bool { nonce >> 32 == Self.lossMark }
 
-        /// Turns a random number into a nonce, avoiding 0 and a prefix that earlier releases use to
-        /// flag an epoch.
+        /// Turns a random number into a nonce, avoiding 0 and an accidental mark of a loss.
         package static func nonce(_ number: UInt64, followsLoss: Bool = false) -> UInt64 {
             if followsLoss { return lossMark << 32 | number >> 32 }
-            return number >> 48 == 0xd0b7 || number >> 32 == lossMark ? ~number : max(1, number)
+            return number >> 32 == lossMark ? ~number : max(1, number)
         }
     }
 

@@ -15,7 +15,8 @@ package struct HistoryID: Hashable, Sendable {
 
 /// The state of a server's log, as it reports it to the other members.
 ///
-/// It is appended after a record's standard fields, where ZooKeeper ignores it.
+/// It is appended after a record's standard fields, where ZooKeeper ignores it. A peer that sends
+/// one runs Aviary, and applies all rules of Sources/Zab/protocol.md. A peer that sends none runs Apache.
 package struct LogSummary: Hashable, Sendable {
     /// Whether the sender's data is known to be complete; see Sources/Zab/protocol.md.
     package enum Standing: Int32, Sendable {
@@ -55,30 +56,29 @@ package struct LogSummary: Hashable, Sendable {
     package var last: Zxid
     /// All transactions up to this zxid are known to be committed.
     package var committed: Zxid
-    /// The sender's `leaderTimeout` in milliseconds; nil from earlier releases. A server that
-    /// announces it promises to stop leading within that time after losing its quorum, and
-    /// understands Aviary's own packets.
+    /// The sender's `leaderTimeout` in milliseconds: it stops leading within that time after losing
+    /// its quorum. Nil in a summary that is stored, or inferred from an Apache server's vote.
     package var leaderTimeout: Int64?
-    /// The sender's status; nil from releases that predate history ids. Sent only with a
-    /// `leaderTimeout`.
+    /// Nil in a summary that is stored, or inferred from the vote of an Apache server that does not
+    /// abstain.
     package var status: Status?
-    /// The sender's history id. Sent only with a `status`.
+    /// The sender's history id.
     package var history: HistoryID?
     /// The voters by which the sender's last leader counted quorums. Empty if they are unknown, or
-    /// if reconfiguration keeps the members' lists equal. Sent only with a `status`.
+    /// if reconfiguration keeps the members' lists equal.
     package var leaderVoters: [ServerID] = []
-    /// The voters whose data an operator has declared lost. Sent only with a `status`.
+    /// The voters whose data an operator has declared lost.
     package var lostVoters: [ServerID] = []
     /// In a vote for a candidate that is only proposed as a voter: the text of the proposed
-    /// configuration, which the receiver may lack. Sent only with a `status`.
+    /// configuration, which the receiver may lack.
     package var proposedConfiguration: ByteString?
-    /// As a leader, the sender logs each move of a session, and understands `reclaim`. Sent only with
-    /// a `status`.
+    /// As a leader, the sender logs each move of a session, and understands `reclaim`. False with
+    /// `holdConnections=false`.
     package var logsMoves = false
     /// In a learner's introduction: it holds client connections, which a snapshot would close.
     package var holdsClients = false
     /// In a vote for a lagging learner: its last `LearnerMessage.echo`, which this way overtakes the
-    /// backlog of its link. Sent only with a `status`.
+    /// backlog of its link.
     package var echo: Echo?
 
     package init(lineage: Lineage = Lineage(), last: Zxid, committed: Zxid) {
@@ -93,12 +93,18 @@ package struct LogSummary: Hashable, Sendable {
 extension LogSummary {
     /// Distinguishes a summary from fields that a later ZooKeeper version may append here.
     private static let magic: Int64 = 0x4156_5041_5354_3031
+    /// The length of the timeout, the status, the history id and two empty lists of voters, which
+    /// follow the lineage. Releases before 0.5.0 end their summaries earlier.
+    private static let minimumTailLength = 4 + 13 + 16 + 2 * 4
 
     /// Reads the summary after a record's standard fields; nil if the record ends there, or
     /// continues with other data.
-    init?(following reader: inout JuteReader) throws(WireError) {
+    ///
+    /// - Parameter sender: the id in the standard fields, if they have one.
+    init?(following reader: inout JuteReader, from sender: ServerID? = nil) throws(WireError) {
         guard reader.remaining >= 8, try reader.readLong() == Self.magic else { return nil }
         self.init(last: Zxid(try reader.readLong()), committed: Zxid(try reader.readLong()))
+
         let count = try reader.readInt()
         guard count >= 0, count <= Lineage.maximumCount else { throw .lengthOutOfBounds(count) }
         for _ in 0..<count {
@@ -110,11 +116,15 @@ extension LogSummary {
             }
             lineage.append(epoch)
         }
-        guard reader.remaining >= 4 else { return }
+
+        // Failing here keeps the whole record from the state machine, in whichever role it was sent.
+        guard reader.remaining >= Self.minimumTailLength else {
+            throw .outdatedMember(id: sender?.rawValue)
+        }
+
         let timeout = try reader.readInt()
         guard timeout > 0 else { throw .lengthOutOfBounds(timeout) }
         leaderTimeout = Int64(timeout)
-        guard reader.remaining >= 4 else { return }
         let code = try reader.readInt()
         guard let standing = Standing(rawValue: code) else { throw .unknownType(code) }
         status = Status(
@@ -122,9 +132,10 @@ extension LogSummary {
             incarnation: UInt64(bitPattern: try reader.readLong()))
         let (value, epoch) = (UInt64(bitPattern: try reader.readLong()), try reader.readLong())
         if value != 0 { history = HistoryID(value: value, epoch: epoch) }
-        guard reader.remaining >= 4 else { return }
         leaderVoters = try Self.readServers(&reader)
         lostVoters = try Self.readServers(&reader)
+
+        // The sender leaves out the rest if it has nothing to say there.
         if reader.remaining >= 4 { proposedConfiguration = try reader.readString() }
         guard reader.remaining >= 3 else { return }
         (logsMoves, holdsClients) = (try reader.readBool(), try reader.readBool())
@@ -143,14 +154,17 @@ extension LogSummary {
     }
 
     func write(to buffer: inout ByteBuffer) {
+        guard let leaderTimeout, let status else {
+            preconditionFailure("a member sends only its own summary")
+        }
+
         buffer.writeMultipleIntegers(Self.magic, last.rawValue, committed.rawValue)
         buffer.writeInteger(Int32(lineage.epochs.count))
         for epoch in lineage.epochs {
             buffer.writeMultipleIntegers(epoch.number, epoch.nonce, epoch.base.rawValue)
         }
-        guard let leaderTimeout else { return }
+
         buffer.writeInteger(Int32(clamping: leaderTimeout))
-        guard let status else { return }
         buffer.writeInteger(status.standing.rawValue)
         buffer.writeBool(status.isNew)
         buffer.writeMultipleIntegers(status.incarnation, history?.value ?? 0, history?.epoch ?? 0)
@@ -158,6 +172,7 @@ extension LogSummary {
             buffer.writeInteger(Int32(servers.count))
             for server in servers { buffer.writeInteger(server.rawValue) }
         }
+
         guard proposedConfiguration != nil || logsMoves || echo != nil else { return }
         buffer.writeJute(proposedConfiguration?.bytes)
         buffer.writeBool(logsMoves)

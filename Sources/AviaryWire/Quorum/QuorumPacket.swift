@@ -43,7 +43,7 @@ package struct QuorumPacket: Hashable, Sendable {
         case leaderInfo = 17
         case ackEpoch = 18
         case informAndActivate = 19
-        // Aviary's own packet types, sent only to servers that announce `LogSummary.leaderTimeout`.
+        // Aviary's own packet types, sent only to servers that have sent a `LogSummary`.
         case catchingUp = 0x4156_0001
         case digestMismatch = 0x4156_0002
         case echo = 0x4156_0003

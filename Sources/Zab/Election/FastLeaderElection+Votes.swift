@@ -27,7 +27,7 @@ extension FastLeaderElection {
         }
         if finalizeAt != nil {
             // Apache servers restart the finalize wait at each vote, so this server does too.
-            if !PeerCapabilities(incoming.summary).sendsSummaries {
+            if incoming.summary == nil {
                 finalizeAt = now.adding(milliseconds: settings.finalizeWait)
             }
             // Once a quorum agrees, only a better vote delays the decision.
@@ -154,8 +154,7 @@ extension FastLeaderElection {
     /// server that leads alone may have split off from the ensemble.
     private func mayCopyData(from cast: CastVote) -> Bool {
         let backers = established.servers(agreeingWith: cast)
-        return peers.capabilities[cast.vote.leader]?.appliesSafetyRules == true
-            && peers.summaries[cast.vote.leader]?.hasData == true && !hasConflict
+        return peers.summaries[cast.vote.leader]?.hasData == true && !hasConflict
             && backers.count > 1 && membership.verifier.isQuorum(backers + [settings.server])
     }
 

@@ -6,7 +6,8 @@ struct KnownPeers: Hashable, Sendable {
     private(set) var summaries: [ServerID: LogSummary] = [:]
     /// Each voter's latest vote in this election.
     var votes: [ServerID: Notification] = [:]
-    private(set) var capabilities: [ServerID: PeerCapabilities] = [:]
+    /// Voters whose latest vote had no summary.
+    private var apacheVoters: Set<ServerID> = []
     /// Voters with no election connection.
     var unreachable: Set<ServerID> = []
     /// When a quorum of new voters may bootstrap an ensemble. Nil if bootstrapping with only a
@@ -19,11 +20,11 @@ struct KnownPeers: Hashable, Sendable {
         summaries[sender] = LogSummary(of: sender, in: vote) ?? earlier
         votes[sender] = vote
         unreachable.remove(sender)
-        capabilities[sender] = PeerCapabilities(vote.summary)
+        if vote.summary == nil { apacheVoters.insert(sender) } else { apacheVoters.remove(sender) }
     }
 
-    /// Whether a voter is known to run Apache or an early Aviary release.
-    func isLegacy(_ server: ServerID) -> Bool { capabilities[server]?.hasHeartbeats == false }
+    /// Whether a voter is known to run Apache.
+    func isLegacy(_ server: ServerID) -> Bool { apacheVoters.contains(server) }
 
     /// The attendance of the given servers, using `own` as this server's summary. A server that has
     /// not voted in this election counts as complete, since it may have recovered.

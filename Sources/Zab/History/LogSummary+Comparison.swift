@@ -65,11 +65,7 @@ extension LogSummary {
     }
 
     /// The server's standing. Apache servers do not report one, and count as complete.
-    var standing: Standing {
-        let isBlank =
-            PeerCapabilities(self).hasHeartbeats && last <= .zero && lineage.epochs.isEmpty
-        return status?.standing ?? (isBlank ? .recovering : .complete)
-    }
+    var standing: Standing { status?.standing ?? .complete }
 
     /// Whether the server has a transaction, or has served.
     var hasData: Bool { max(last, committed) > .zero }
@@ -154,11 +150,9 @@ extension LogSummary {
     /// Whether this log would win an election against another.
     func isAhead(of other: LogSummary) -> Bool { rank > other.rank }
 
-    /// The election rank, computed like `DurableState.historyEpoch`. Apache servers and earlier
-    /// Aviary releases count their epoch even without data.
-    private var rank: (Int64, Zxid) {
-        (hasRank || !PeerCapabilities(self).appliesSafetyRules ? epoch : 0, last)
-    }
+    /// The election rank, computed like `DurableState.historyEpoch`. Apache servers count their
+    /// epoch even without data.
+    private var rank: (Int64, Zxid) { (hasRank || status == nil ? epoch : 0, last) }
 
     /// The last transaction that is known to be committed; nil if it precedes an epoch whose base
     /// is unknown.

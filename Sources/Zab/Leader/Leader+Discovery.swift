@@ -25,7 +25,7 @@ extension Leader {
             let isVoter = durable.membership.verifier.voters.contains(info.server)
             // Also step down for an Aviary follower that is not a voter yet, because a
             // reconfiguration may be about to add it.
-            guard isVoter || handlers[index].hasHeartbeats, !handlers[index].isObserver else {
+            guard isVoter || handlers[index].isAviary, !handlers[index].isObserver else {
                 return turnAway(index, .epochAhead(accepted), durable, into: &effects)
             }
             return stepDown(.voterAhead(info.server, epoch: accepted))
@@ -210,7 +210,7 @@ extension Leader {
             initialZxid <= .zero
             ? latest?.lineage ?? Lineage() : durable.summary.lineage(restoredFrom: summaries)
         lineage.enter(epoch, nonce: nonce, after: initialZxid)
-        let knowsIDs = present.present.filter { PeerCapabilities($0.summary).appliesSafetyRules }
+        let knowsIDs = present.present.filter { $0.summary != nil }
         history =
             latestID(among: summaries, durable.summary)
             ?? (present.verifier.isQuorum(knowsIDs.map(\.id))
@@ -275,7 +275,7 @@ extension Leader {
         for index in invited {
             handlers[index].phase = .invited
             // Apache's servers answer no ping yet, and are assumed to keep their disks.
-            let answersPings = handlers[index].capabilities.appliesSafetyRules
+            let answersPings = handlers[index].isAviary
             handlers[index].attended = establishment.map {
                 $0.invitations...(answersPings ? $0.invitations : .max)
             }
@@ -290,7 +290,7 @@ extension Leader {
         establishment?.invitations += 1
         guard let round = establishment?.invitations else { return }
         for index in handlers.indices
-        where handlers[index].phase >= .invited && handlers[index].capabilities.appliesSafetyRules {
+        where handlers[index].phase >= .invited && handlers[index].isAviary {
             send(.confirm(round: round), to: index, into: &effects)
         }
     }

@@ -37,7 +37,7 @@ extension Leader {
     /// serves, and a JVM is slow to start.
     mutating func noteAlive(_ index: Int, at now: Instant) {
         let limit =
-            if !handlers[index].hasHeartbeats && handlers[index].received == nil {
+            if !handlers[index].isAviary && handlers[index].received == nil {
                 isBroadcasting ? settings.syncTime : settings.initTime
             } else {
                 establishment?.silenceLimit ?? settings.silenceLimit
@@ -62,7 +62,7 @@ extension Leader {
             settings.applies(.stepDown)
         else { return }
         for (index, handler) in handlers.enumerated().reversed()
-        where handler.phase == .active && handler.hasHeartbeats && !handler.isObserver
+        where handler.phase == .active && handler.isAviary && !handler.isObserver
             && handler.aliveUntil <= now
         {
             disconnect(index, .silent, into: &effects)

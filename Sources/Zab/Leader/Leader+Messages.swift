@@ -29,7 +29,7 @@ extension Leader {
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         guard let index = index(of: link) else { return }
-        if case .catchingUp(let progress) = message, handlers[index].hasHeartbeats {
+        if case .catchingUp(let progress) = message, handlers[index].isAviary {
             if note(progress: progress, of: index, at: now, into: &effects) {
                 prolongSynchronization(at: now)
             }

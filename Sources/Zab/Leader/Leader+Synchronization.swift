@@ -28,7 +28,7 @@ extension Leader {
     /// the silence limit may be longer, and so the learner may have left for another leader.
     private func wasHeardRecently(_ handler: LearnerHandler, at now: Instant) -> Bool {
         let excess = (establishment?.silenceLimit ?? 0) - settings.silenceLimit
-        return excess <= 0 || !handler.hasHeartbeats
+        return excess <= 0 || !handler.isAviary
             || handler.aliveUntil > now.adding(milliseconds: excess)
     }
 
@@ -132,7 +132,7 @@ extension Leader {
     }
 
     private func takesEarlyCommits(_ handler: LearnerHandler) -> Bool {
-        handler.hasHeartbeats && changes.isEmpty
+        handler.isAviary && changes.isEmpty
     }
 
     /// Sends a follower the commits that were held back since its history was sent. ZooKeeper does

@@ -41,10 +41,7 @@ struct LearnerHandler: Sendable {
     var server = ServerID(-1)
     var isObserver = false
     /// The summary that the learner sent on connecting; nil for an Apache server.
-    var summary: LogSummary? {
-        didSet { capabilities = PeerCapabilities(summary) }
-    }
-    private(set) var capabilities = PeerCapabilities.apache
+    var summary: LogSummary?
     /// Whether the learner accepted the epoch from this leader, rather than earlier from another.
     var hasPromised = false
     /// Whether the learner's log ranks above the leader's.
@@ -96,7 +93,9 @@ struct LearnerHandler: Sendable {
     /// Whether proposals are forwarded to this learner.
     var isForwarded: Bool { phase >= .synchronizing }
 
-    var hasHeartbeats: Bool { capabilities.hasHeartbeats }
+    /// Whether the learner applies the safety rules, understands Aviary's own packets, and exchanges
+    /// heartbeats during a catch-up.
+    var isAviary: Bool { summary != nil }
 
     /// The zxid after which the learner still needs the log; nil if it is sent nothing from there.
     var neededLog: Zxid? { phase == .streaming ? synchronizedTo : isReadingLog ? lastZxid : nil }
@@ -109,5 +108,5 @@ extension LearnerHandler {
     /// Whether the learner may join despite having accepted a later epoch. An observer of an
     /// established epoch does not vote, so that promise does not bind it. Only Aviary observers
     /// implement this.
-    var mayIgnoreEpoch: Bool { isObserver && hasHeartbeats }
+    var mayIgnoreEpoch: Bool { isObserver && isAviary }
 }

@@ -164,7 +164,7 @@ extension LearnerMaster {
         side.log = log
         side.learnerAvoidsSnapshot =
             handler.summary?.holdsClients == true
-            || settings.retainsHistory && handler.capabilities.logsMoves
+            || settings.retainsHistory && handler.summary?.logsMoves == true
         side.readsLog = settings.readsLog
         side.prefersSnapshots = settings.prefersSnapshots
 

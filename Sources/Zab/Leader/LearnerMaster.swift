@@ -65,7 +65,7 @@ extension LearnerMaster {
     }
 
     func ping(_ zxid: Zxid, into effects: inout [QuorumPeer.Effect]) {
-        for handler in handlers where handler.isForwarded || handler.hasHeartbeats {
+        for handler in handlers where handler.isForwarded || handler.isAviary {
             effects.append(.sendToLearner(.ping(zxid), handler.link))
         }
     }
@@ -156,7 +156,7 @@ extension LearnerMaster {
     /// backlog is disconnected before it receives UPTODATE and starts serving stale data.
     mutating func activate(_ index: Int, into effects: inout [QuorumPeer.Effect]) {
         handlers[index].phase = .active
-        if handlers[index].hasHeartbeats { handlers[index].received = timeline.latest }
+        if handlers[index].isAviary { handlers[index].received = timeline.latest }
         send(.upToDate, to: index, into: &effects)
     }
 

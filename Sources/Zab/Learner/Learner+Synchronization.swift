@@ -61,8 +61,8 @@ extension Learner {
             return
         }
         epoch = zxid.rawValue >> 32
-        capabilities = PeerCapabilities(summary)
-        if capabilities.hasHeartbeats {
+        noteMasterSettings(summary)
+        if followsAviary {
             nextHeartbeat = now.adding(milliseconds: settings.pingInterval)
         }
 
@@ -83,7 +83,7 @@ extension Learner {
 
         // See `LearnerHandler.mayIgnoreEpoch`.
         let oldest =
-            isObserver && capabilities.hasHeartbeats ? durable.currentEpoch : durable.acceptedEpoch
+            isObserver && followsAviary ? durable.currentEpoch : durable.acceptedEpoch
         if lost != nil, epoch >= oldest { effects.append(.quarantine) }
 
         // A promise must be durable before it is sent. Rule 5: an epoch that was accepted earlier is
@@ -216,7 +216,7 @@ extension Learner {
     /// not. A leader that sends its lineage was checked earlier.
     private mutating func keeps(_ end: Zxid, _ durable: borrowing DurableState) -> Bool {
         let known = durable.condition.lostHistory ?? durable.summary
-        if capabilities.sendsSummaries || end >= known.lastCommitted ?? .zero { return true }
+        if followsAviary || end >= known.lastCommitted ?? .zero { return true }
         // An Apache leader sends a COMMIT before it applies the transaction, and synchronizes
         // learners from its tree. It can therefore seem to be behind a learner that reconnects at
         // once.
@@ -313,7 +313,7 @@ extension Learner {
             }
 
             see(configuration, &durable, into: &effects)
-            if !capabilities.sendsSummaries { durable.join(epoch, into: &effects) }
+            if !followsAviary { durable.join(epoch, into: &effects) }
 
             // The ACK of NEWLEADER vouches for the whole history, so it waits for the disk.
             stage = .persisting(durable.appended)
@@ -407,7 +407,7 @@ extension Learner {
         if settings.usesObserverMasters, !isObserver {
             let last = isWhole ? max(durable.applied, Zxid(epoch: epoch)) : durable.applied
             observerMaster = ObserverMaster(settings, epoch: epoch, last: last)
-            observerMaster?.logsMoves = capabilities.logsMoves
+            observerMaster?.logsMoves = masterLogsMoves
             effects.append(.listen)
         }
 

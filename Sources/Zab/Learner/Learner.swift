@@ -63,8 +63,11 @@ struct Learner: Sendable {
     /// Nil unless this is a follower that serves observers.
     var observerMaster: ObserverMaster?
     private(set) var link: LinkID
-    /// What the server at the other end of the link can do.
-    var capabilities = PeerCapabilities.apache
+    /// The `leaderTimeout` of the server at the other end of the link. Nil if it runs Apache, which keeps
+    /// serving for `syncLimit`, and must not be replaced any sooner.
+    private var leaderTimeout: Int64?
+    /// That server's `LogSummary.logsMoves`.
+    private(set) var masterLogsMoves = false
     /// When the leader times out.
     private(set) var silenceDeadline: Instant
     /// The leader's epoch, when it is known.
@@ -119,7 +122,7 @@ struct Learner: Sendable {
             vote: election.vote, failures: failures, silenceLimit: startupLimit,
             catchUp: CatchUp(since: now))
         if masters == nil, !election.peers.isLegacy(leader) {
-            capabilities = election.peers.capabilities[leader] ?? .apache
+            noteMasterSettings(election.peers.summaries[leader])
             silenceDeadline = min(silenceDeadline, now.adding(milliseconds: startupLimit))
         }
         if delay > 0 {
@@ -130,6 +133,8 @@ struct Learner: Sendable {
     }
 
     var isActive: Bool { stage == .active }
+
+    var followsAviary: Bool { leaderTimeout != nil }
 
     /// The learner's role; nil until it serves.
     var role: QuorumPeer.Role? {
@@ -152,6 +157,12 @@ struct Learner: Sendable {
 
     // MARK: Connection
 
+    /// Records the settings of the server at the other end of the link, from its vote or LEADERINFO.
+    mutating func noteMasterSettings(_ summary: LogSummary?) {
+        leaderTimeout = summary?.leaderTimeout
+        masterLogsMoves = summary?.logsMoves == true
+    }
+
     /// An observer moves on to another master, and gives one that runs Aviary as long as a leader.
     private mutating func dialNext(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
         let isOrdered = settings.applies(.masterOrder)
@@ -159,11 +170,9 @@ struct Learner: Sendable {
         let turn = UInt64(bitPattern: settings.server.rawValue) &+ link.rawValue &+ 1
         dial.masters?.choose(turn: turn, includesSilent: includesSilent)
         if let masters = dial.masters, isOrdered {
-            capabilities = masters.capabilities ?? .apache
+            noteMasterSettings(masters.summary)
             let limit = now.adding(milliseconds: synchronization.silenceLimit)
-            silenceDeadline =
-                masters.capabilities?.hasHeartbeats == false
-                ? dial.deadline : min(dial.deadline, limit)
+            silenceDeadline = masters.isLegacy ? dial.deadline : min(dial.deadline, limit)
         }
         connect(into: &effects)
     }
@@ -235,7 +244,7 @@ struct Learner: Sendable {
             if isLeaderStalled(at: now, durable), canElect(with: server, vote, durable) {
                 stepDown(.leaderStalled)
             }
-        } else if let dial, dial.masters == nil, capabilities.hasHeartbeats, vote.leader == server {
+        } else if let dial, dial.masters == nil, followsAviary, vote.leader == server {
             // Another voter is ready for a new election, so waiting longer may hold up a quorum.
             silenceDeadline = min(silenceDeadline, dial.promptDeadline)
         }
@@ -246,7 +255,7 @@ struct Learner: Sendable {
     /// voter that cannot reach this leader. Followers make this check because they still receive
     /// such a voter's votes, whereas to the leader that voter looks dead.
     private func isLeaderStalled(at now: Instant, _ durable: borrowing DurableState) -> Bool {
-        guard let leaderTimeout = capabilities.leaderTimeout, !isObserver else { return false }
+        guard let leaderTimeout, !isObserver else { return false }
         if let synchronization, stage == .accepted || stage == .synchronized {
             return synchronization.acknowledgedAt.adding(milliseconds: synchronization.silenceLimit)
                 <= now
@@ -350,14 +359,14 @@ struct Learner: Sendable {
     /// arriving from a backlog long after the leader has stopped, and also over a link that has
     /// failed in the other direction.
     mutating func echoed(_ time: Instant, at now: Instant) {
-        guard capabilities.hasHeartbeats, settings.applies(.lagLimit) else { return }
+        guard followsAviary, settings.applies(.lagLimit) else { return }
         let sent = max(min(time, now), service.echoedAt ?? time)
         service.echoedAt = sent
         wasHeard(time, at: now)
     }
 
     private mutating func wasHeard(_ time: Instant, at now: Instant) {
-        guard let leaderTimeout = capabilities.leaderTimeout else { return }
+        guard let leaderTimeout else { return }
         let sent = max(min(time, now), service.heardAt ?? time)
         service.heardAt = sent
         observerMaster?.heardAt = sent
@@ -371,7 +380,7 @@ struct Learner: Sendable {
         guard isActive, !service.hasMismatch else { return }
         service.hasMismatch = true
         observerMaster?.hasMismatch = true
-        if capabilities.hasHeartbeats { send(.digestMismatch, into: &effects) }
+        if followsAviary { send(.digestMismatch, into: &effects) }
     }
 
     func isPatient(_ stage: Stage) -> Bool {
@@ -383,7 +392,7 @@ struct Learner: Sendable {
 
     mutating func renewSilenceDeadline(at now: Instant) {
         var limit = isPatient(stage) ? settings.initTime : settings.syncTime
-        if let leaderTimeout = capabilities.leaderTimeout {
+        if let leaderTimeout {
             limit = max(leaderTimeout, synchronization?.silenceLimit ?? 0)
         }
         let current =

@@ -13,8 +13,11 @@ struct MasterRotation: Sendable {
         (self.voters, self.leader, self.peers, current) = (voters, leader, peers, leader)
     }
 
-    /// Nil if the current master has never been heard from.
-    var capabilities: PeerCapabilities? { peers.capabilities[current] }
+    /// The current master's latest summary.
+    var summary: LogSummary? { peers.summaries[current] }
+
+    /// Whether the current master is known to run Apache.
+    var isLegacy: Bool { peers.isLegacy(current) }
 
     mutating func record(_ vote: Notification, from voter: ServerID) {
         if voters.contains(voter) { peers.record(vote, from: voter) }

@@ -171,7 +171,7 @@ struct SuccessionPlanner: Sendable {
     ) {
         announced = successors
         let links = leader.handlers.filter {
-            $0.phase == .active && !$0.isObserver && $0.hasHeartbeats
+            $0.phase == .active && !$0.isObserver && $0.isAviary
         }.map(\.link)
         if links.isEmpty { return }
         effects.append(
@@ -266,7 +266,7 @@ extension LearnerMaster {
     /// Whether all learners would hold their connections, and rejoin at once.
     fileprivate func wouldKeepClients(at now: Instant) -> Bool {
         handlers.allSatisfy {
-            $0.phase == .connected || $0.capabilities.logsMoves && isInSync($0, at: now)
+            $0.phase == .connected || $0.summary?.logsMoves == true && isInSync($0, at: now)
         }
     }
 }
