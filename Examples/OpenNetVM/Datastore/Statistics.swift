@@ -61,6 +61,6 @@ extension Statistics {
     }
 
     var data: [UInt8] {
-        get throws { try JSON(encoding: self).text }
+        get throws { try Codec.json.encode(self) }
     }
 }

@@ -56,7 +56,7 @@ struct ServiceTests {
 
                 try await manager.publish()
                 let text = #"""
-                    {"Label":"NF 1","RX":50000,"TX":50000,"RX Use":0.5,"Free Cores":3}
+                    {"Free Cores":3,"Label":"NF 1","RX":50000,"RX Use":0.5,"TX":50000}
                     """#
                 #expect(try await zk.texts(below: "/nf/5") == ["nf0000000000": text])
                 let function = try await NetworkFunction.all(zk)[0]

@@ -45,10 +45,10 @@ extension Codec where Value == String {
 }
 
 extension Codec where Value: Codable {
-    /// JSON, with the default settings of `JSONEncoder` and `JSONDecoder`.
+    /// JSON as `JSONEncoder` writes it, with sorted keys, and as `JSONDecoder` reads it.
     public static var json: Codec {
         Codec(
-            encode: { try JSON(encoding: $0).text },
+            encode: { try JSON.text(encoding: $0) },
             decode: { text in
                 var parser = JSONParser(text, isLenient: true)
                 return try parser.parseDocument().decode()

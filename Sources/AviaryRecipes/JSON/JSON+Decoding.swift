@@ -100,7 +100,7 @@ private struct MemberDecoder<Key: CodingKey>: KeyedDecodingContainerProtocol {
         try decoder(key).unkeyedContainer()
     }
 
-    func superDecoder() throws -> any Decoder { try decoder(ElementKey(name: "super")) }
+    func superDecoder() throws -> any Decoder { try decoder(ElementKey(stringValue: "super")) }
     func superDecoder(forKey key: Key) throws -> any Decoder { try decoder(key) }
 }
 
@@ -113,7 +113,7 @@ private struct ElementDecoder: UnkeyedDecodingContainer {
     var isAtEnd: Bool { currentIndex == elements.count }
 
     private func decoder() throws -> ValueDecoder {
-        let path = codingPath + [ElementKey(index: currentIndex)]
+        let path = codingPath + [ElementKey(intValue: currentIndex)]
         guard !isAtEnd else {
             throw DecodingError.valueNotFound(
                 JSON.self, .init(codingPath: path, debugDescription: "the array is too short"))
@@ -147,5 +147,20 @@ private struct ElementDecoder: UnkeyedDecodingContainer {
     mutating func superDecoder() throws -> any Decoder {
         defer { currentIndex += 1 }
         return try decoder()
+    }
+}
+
+/// A coding key for array indices and `super`, which have no key type of their own.
+private struct ElementKey: CodingKey {
+    let stringValue: String
+    var intValue: Int?
+
+    init(intValue: Int) {
+        self.intValue = intValue
+        stringValue = "\(intValue)"
+    }
+
+    init(stringValue: String) {
+        self.stringValue = stringValue
     }
 }

@@ -4,16 +4,20 @@
     import Foundation
 #endif
 
-/// Conversions for the Foundation types that `JSONEncoder` and `JSONDecoder` treat specially, using
-/// the same representations.
 extension JSON {
-    init?(foundationValue value: some Encodable) {
-        switch value {
-        case let url as URL: self = .string(url.absoluteString)
-        case let data as Data: self = .string(data.base64EncodedString())
-        case let decimal as Decimal where decimal.isFinite: self = .number(decimal.description)
-        default: return nil
-        }
+    /// Encodes a value as `JSONEncoder` does, with the members of objects sorted by name.
+    ///
+    /// - Throws: `EncodingError` for a number that JSON cannot represent, or any error from the
+    ///   value's `encode(to:)`.
+    public init(encoding value: some Encodable) throws {
+        try self.init(parsing: Self.text(encoding: value))
+    }
+
+    /// Keys are sorted because a write whose reply was lost is recognized by its bytes.
+    static func text(encoding value: some Encodable) throws -> [UInt8] {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return Array(try encoder.encode(value))
     }
 
     /// Converts the JSON to a `URL`, `Data` or `Decimal`. Returns nil for other types, and for JSON

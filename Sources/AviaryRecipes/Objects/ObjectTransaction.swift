@@ -159,7 +159,7 @@ public final class ObjectTransaction {
 
         var multi = Multi()
         for (path, entry) in entries.sorted(by: { $0.key < $1.key }) {
-            let data = try entry.object.map { try JSON(encoding: $0).text }
+            let data = try entry.object.map { try JSON.text(encoding: $0) }
             switch (entry.version, data) {
             case (nil, nil):
                 // `check` cannot assert that a node is missing. An id with a slash names no object.
@@ -211,7 +211,7 @@ public final class ObjectTransaction {
     {
         let changed = entries.filter { $0.value.isChanged && $0.value.version != nil }
         guard let (path, entry) = changed.min(by: { $0.key < $1.key }) else { return false }
-        let data = try entry.object.map { try JSON(encoding: $0).text }
+        let data = try entry.object.map { try JSON.text(encoding: $0) }
         return await store.zk.isKnownNotApplied(
             error, to: path, data, version: entry.version, sentAfter: seen)
     }

@@ -26,6 +26,11 @@ struct JSONTests {
         #expect(try JSON(parsing: text).decode(as: Everything.self) == value)
     }
 
+    @Test func `equal values are stored as equal bytes, with sorted keys`() throws {
+        let text = try Codec.json.encode(["d": "/", "b": "é", "a": "", "c": "\n"])
+        #expect(String(decoding: text, as: UTF8.self) == #"{"a":"","b":"é","c":"\n","d":"/"}"#)
+    }
+
     @Test func `parsed JSON is written back unchanged`() throws {
         let text =
             #"{"b":1.50,"a":[true,null,12345678901234567890,1e-7],"b2":"\u001F\t\"é/","c":{}}"#
