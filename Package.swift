@@ -235,7 +235,8 @@ let package = Package(
         .target(
             name: "AviaryTools",
             dependencies: [
-                "AviaryBulkTools", "AviaryRecipes", "AviaryDoctor", "AviaryIssuing", signals,
+                "AviaryBulkTools", "AviaryRecipes", "AviaryDoctor", "AviaryIssuing", nioHTTP1,
+                signals,
             ],
             swiftSettings: strict + unoptimized + testable),
         .target(

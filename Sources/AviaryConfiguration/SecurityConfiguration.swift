@@ -1,5 +1,6 @@
 import AviaryCore
 package import AviaryDigests
+import AviaryText
 package import AviaryWire
 
 /// The authentication and authorization settings.

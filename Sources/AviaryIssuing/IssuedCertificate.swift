@@ -1,4 +1,5 @@
 package import AviaryTLS
+import AviaryWire
 import SwiftASN1
 import X509
 
@@ -36,5 +37,5 @@ package struct IssuedCertificate: Sendable, Hashable {
     }
 
     /// The serial number in hexadecimal.
-    package var serialNumber: String { certificate.serialNumber.bytes.hexadecimal(separator: ":") }
+    package var serialNumber: String { Hexadecimal.withColons(certificate.serialNumber.bytes) }
 }

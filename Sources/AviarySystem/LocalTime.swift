@@ -24,18 +24,23 @@ package enum LocalTime {
         text(milliseconds, "%Y-%m-%dT%H:%M:%S,") + (milliseconds % 1000).digits(3)
     }
 
-    private static func text(_ milliseconds: Int64, _ format: String) -> String {
-        guard var parts = unsafe parts(milliseconds) else { return "\(milliseconds) ms" }
+    fileprivate static func text(_ milliseconds: Int64, _ format: String, inUTC: Bool = false)
+        -> String
+    {
+        guard var parts = unsafe parts(milliseconds, inUTC: inUTC) else {
+            return "\(milliseconds) ms"
+        }
         var storage = [CChar](repeating: 0, count: 96)
         let count = unsafe strftime(&storage, storage.count, format, &parts)
         return String(decoding: storage[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
-    private static func parts(_ milliseconds: Int64) -> tm? {
+    private static func parts(_ milliseconds: Int64, inUTC: Bool = false) -> tm? {
         // Round down explicitly: before 1970, integer division would round up.
         var seconds = time_t((Double(milliseconds) / 1000).rounded(.down))
         var parts = unsafe tm()
-        guard unsafe localtime_r(&seconds, &parts) != nil else { return nil }
+        guard unsafe (inUTC ? gmtime_r(&seconds, &parts) : localtime_r(&seconds, &parts)) != nil
+        else { return nil }
         return unsafe parts
     }
 
@@ -59,5 +64,17 @@ package enum LocalTime {
     private static func offset(at milliseconds: Int64) -> Int64? {
         guard let parts = unsafe parts(milliseconds) else { return nil }
         return Int64(unsafe parts.tm_gmtoff) * 1000
+    }
+}
+
+extension Timestamp {
+    /// The time in the format of Java's `Date.toString`: `Sat Nov 21 01:44:06 UTC 2026`.
+    package var javaText: String {
+        LocalTime.text(milliseconds, "%a %b %d %H:%M:%S UTC %Y", inUTC: true)
+    }
+
+    /// The time in the format of HTTP headers: `Sat, 21 Nov 2026 01:44:06 GMT`.
+    package var httpText: String {
+        LocalTime.text(milliseconds, "%a, %d %b %Y %H:%M:%S GMT", inUTC: true)
     }
 }

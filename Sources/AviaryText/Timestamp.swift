@@ -1,3 +1,5 @@
+import FoundationEssentials
+
 /// A moment in milliseconds since 1970, UTC.
 package struct Timestamp: Hashable, Sendable {
     package var milliseconds: Int64
@@ -6,40 +8,12 @@ package struct Timestamp: Hashable, Sendable {
         self.milliseconds = milliseconds
     }
 
-    private static let dayMilliseconds: Int64 = 86_400_000
+    private static let style = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
 
     /// The time in ISO 8601, as in `2026-11-21T04:46:12.345Z`.
     package var text: String {
-        let (date, time, rest) = parts
-        return
-            "\(date.year.digits(4))-\(date.month.digits(2))-\(date.day.digits(2))T\(time).\(rest.digits(3))Z"
-    }
-
-    /// The time in the format of Java's `Date.toString`: `Sat Nov 21 01:44:06 UTC 2026`.
-    package var javaText: String {
-        let (date, time, _) = parts
-        return
-            "\(weekday) \(Self.months[Int(date.month) - 1]) \(date.day.digits(2)) \(time) UTC \(date.year)"
-    }
-
-    /// The time in the format of HTTP headers: `Sat, 21 Nov 2026 01:44:06 GMT`.
-    package var httpText: String {
-        let (date, time, _) = parts
-        return
-            "\(weekday), \(date.day.digits(2)) \(Self.months[Int(date.month) - 1]) \(date.year) \(time) GMT"
-    }
-
-    private var day: Int64 { Self.floorDivide(milliseconds, Self.dayMilliseconds) }
-    private var weekday: String { Self.weekdays[Int((day % 7 + 7) % 7)] }
-
-    private var parts:
-        (date: (year: Int64, month: Int64, day: Int64), time: String, milliseconds: Int64)
-    {
-        // A damaged file can hold any number, and the start of the lowest one's day would overflow.
-        let rest =
-            (milliseconds % Self.dayMilliseconds + Self.dayMilliseconds) % Self.dayMilliseconds
-        let time = [rest / 3_600_000, rest / 60_000 % 60, rest / 1000 % 60].map { $0.digits(2) }
-        return (Self.civil(fromDay: day), time.joined(separator: ":"), rest % 1000)
+        // The style truncates, and the nearest `Double` may lie just below the millisecond.
+        Self.style.format(Date(timeIntervalSince1970: (Double(milliseconds) + 0.5) / 1000))
     }
 
     /// The time zone given in a parsed text.
@@ -81,27 +55,45 @@ package struct Timestamp: Hashable, Sendable {
             while number >= leastMilliseconds * 1000 { number /= 1000 }
             return (Timestamp(milliseconds: number), .ahead(0))
         }
-        var reader = DigitReader(expanded ?? rearranged(text) ?? text)
-        guard let year = reader.number(4), reader.take("-"), let month = reader.number(2),
-            reader.take("-"), let day = reader.number(2), year >= 1970, (1...12).contains(month),
-            (1...31).contains(day)
+
+        let pattern =
+            /(?<date>[0-9]{4}-[0-9]{2}-[0-9]{2})(?:[Tt ](?<time>[0-9:.,]+(?: [AaPp][Mm](?![A-Za-z]))?) ?(?<zone>.*))?/
+        guard let match = (expanded ?? rearranged(text) ?? text).wholeMatch(of: pattern),
+            let midnight = midnight(of: match.date), let time = timeOfDay(match.time ?? "00:00"),
+            let zone = Zone(match.zone ?? "")
         else { return nil }
-        var milliseconds = self.day(year: year, month: month, ofMonth: day) * dayMilliseconds
-        // Rejects dates such as 30 February.
-        guard civil(fromDay: floorDivide(milliseconds, dayMilliseconds)).day == day else {
-            return nil
-        }
-        if reader.isAtEnd { return (Timestamp(milliseconds: milliseconds), .unsaid) }
-        guard reader.take("T") || reader.take("t") || reader.take(" "),
-            let time = reader.timeOfDay(), let zone = reader.zone(), reader.isAtEnd
-        else { return nil }
-        milliseconds += time
-        if case .ahead(let offset) = zone, milliseconds < offset { return nil }
-        return (Timestamp(milliseconds: milliseconds), zone)
+        if case .ahead(let offset) = zone, midnight + time < offset { return nil }
+        return (Timestamp(milliseconds: midnight + time), zone)
     }
 
-    /// Starts with the weekday of 1 January 1970.
-    private static let weekdays = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"]
+    /// Nil for a date before 1970, and for one such as 30 February, which the style reads as a day in
+    /// March.
+    private static func midnight(of date: Substring) -> Int64? {
+        let text = "\(date)T00:00:00.000Z"
+        guard let moment = try? style.parse(text), style.format(moment) == text,
+            moment.timeIntervalSince1970 >= 0
+        else { return nil }
+        return Int64(moment.timeIntervalSince1970) * 1000
+    }
+
+    /// Milliseconds since midnight, for a text such as `04:46`, `04:46:12,345` or `04:46:12 PM`.
+    private static func timeOfDay(_ text: Substring) -> Int64? {
+        let pattern =
+            /(?<hour>\d\d):(?<minute>[0-5]\d)(?::(?<second>[0-5]\d|60)(?:[.,](?<fraction>\d+))?)?(?: (?<half>.M))?/
+        guard let match = text.uppercased().wholeMatch(of: pattern), var hour = Int64(match.hour),
+            hour < 24,
+            let minute = Int64(match.minute), let second = Int64(match.second ?? "0"),
+            let millisecond = Int64("\(match.fraction ?? "")000".prefix(3))
+        else { return nil }
+
+        if let half = match.half {
+            guard (1...12).contains(hour) else { return nil }
+            hour = hour % 12 + (half == "PM" ? 12 : 0)
+        }
+        return ((hour * 60 + minute) * 60 + second) * 1000 + millisecond
+    }
+
+    private static let weekdays = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]
     private static let months = [
         "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
     ]
@@ -139,107 +131,22 @@ package struct Timestamp: Hashable, Sendable {
         let date = "\(year)-\((month + 1).digits(2))-\(day.digits(2))"
         return "\(date) \(words.joined(separator: " "))"
     }
-
-    // MARK: The calendar
-    // Years are counted from March on, so that a leap day is the last day of its year.
-
-    private static func day(year: Int64, month: Int64, ofMonth: Int64) -> Int64 {
-        let shifted = month <= 2 ? year - 1 : year
-        let era = floorDivide(shifted, 400)
-        let ofEra = shifted - era * 400
-        let ofYear = (153 * (month + (month > 2 ? -3 : 9)) + 2) / 5 + ofMonth - 1
-        return era * 146_097 + ofEra * 365 + ofEra / 4 - ofEra / 100 + ofYear - 719_468
-    }
-
-    private static func civil(fromDay day: Int64) -> (year: Int64, month: Int64, day: Int64) {
-        let shifted = day + 719_468
-        let era = floorDivide(shifted, 146_097)
-        let ofEra = shifted - era * 146_097
-        let yearOfEra = (ofEra - ofEra / 1460 + ofEra / 36524 - ofEra / 146_096) / 365
-        let ofYear = ofEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let monthFromMarch = (5 * ofYear + 2) / 153
-        let ofMonth = ofYear - (153 * monthFromMarch + 2) / 5 + 1
-        let month = monthFromMarch < 10 ? monthFromMarch + 3 : monthFromMarch - 9
-        return (yearOfEra + era * 400 + (month <= 2 ? 1 : 0), month, ofMonth)
-    }
-
-    private static func floorDivide(_ value: Int64, _ divisor: Int64) -> Int64 {
-        let quotient = value / divisor
-        return value % divisor < 0 ? quotient - 1 : quotient
-    }
 }
 
-/// Consumes the fields of a timestamp from a string.
-private struct DigitReader {
-    private var rest: Substring
-
-    init(_ text: String) {
-        rest = text[...]
-    }
-
-    var isAtEnd: Bool { rest.isEmpty }
-
-    mutating func take(_ character: Character) -> Bool {
-        guard rest.first == character else { return false }
-        rest.removeFirst()
-        return true
-    }
-
-    /// Reads a number of exactly `count` digits.
-    mutating func number(_ count: Int) -> Int64? {
-        let digits = rest.prefix(count)
-        guard digits.count == count, digits.allSatisfy({ ("0"..."9").contains($0) }) else {
+extension Timestamp.Zone {
+    fileprivate init?(_ text: Substring) {
+        if let match = text.wholeMatch(of: /(?<sign>[+-])(?<hours>\d\d):?(?<minutes>[0-5]\d)?/) {
+            guard let hours = Int64(match.hours), hours < 24,
+                let minutes = Int64(match.minutes ?? "0")
+            else { return nil }
+            self = .ahead((hours * 60 + minutes) * (match.sign == "+" ? 60_000 : -60_000))
+        } else if ["Z", "UTC", "GMT", "UT"].contains(text.uppercased()) {
+            self = .ahead(0)
+        } else if text.allSatisfy({ $0.isASCII && $0.isLetter }) {
+            self = text.isEmpty ? .unsaid : .named(String(text))
+        } else {
             return nil
         }
-        rest.removeFirst(count)
-        return Int64(digits)
-    }
-
-    /// Milliseconds since midnight.
-    mutating func timeOfDay() -> Int64? {
-        guard var hour = number(2), take(":"), let minute = number(2), hour < 24, minute < 60
-        else { return nil }
-        var seconds: Int64 = 0
-        var milliseconds: Int64 = 0
-        if take(":") {
-            guard let value = number(2), value <= 60 else { return nil }
-            seconds = value
-            if take(".") || take(",") {
-                let digits = rest.prefix { ("0"..."9").contains($0) }
-                guard let value = Int64((digits + "00").prefix(3)), !digits.isEmpty else {
-                    return nil
-                }
-                milliseconds = value
-                rest.removeFirst(digits.count)
-            }
-        }
-        if let half = [" AM", " PM"].firstIndex(of: rest.prefix(3).uppercased()),
-            rest.dropFirst(3).first?.isLetter != true
-        {
-            guard (1...12).contains(hour) else { return nil }
-            hour = hour % 12 + 12 * Int64(half)
-            rest.removeFirst(3)
-        }
-        return ((hour * 60 + minute) * 60 + seconds) * 1000 + milliseconds
-    }
-
-    mutating func zone() -> Timestamp.Zone? {
-        _ = take(" ")
-        if isAtEnd { return .unsaid }
-        let isAhead = take("+")
-        guard isAhead || take("-") else { return name() }
-        guard let hour = number(2) else { return nil }
-        _ = take(":")
-        guard let minute = isAtEnd ? 0 : number(2), hour < 24, minute < 60 else { return nil }
-        let milliseconds = (hour * 60 + minute) * 60_000
-        return .ahead(isAhead ? milliseconds : -milliseconds)
-    }
-
-    private mutating func name() -> Timestamp.Zone? {
-        let name = rest.prefix { $0.isASCII && $0.isLetter }
-        rest.removeFirst(name.count)
-        if name.isEmpty { return nil }
-        return ["Z", "UTC", "GMT", "UT"].contains(name.uppercased()) ? .ahead(0) : .named("\(name)")
     }
 }
 

@@ -15,6 +15,35 @@ struct TextTests {
     ])
     func `base64 matches the test vectors of RFC 4648`(plain: String, encoded: String) {
         #expect(Base64.encode(Array(plain.utf8)).description == encoded)
+        #expect(Base64.decode(encoded) == Array(plain.utf8))
+    }
+
+    @Test(arguments: ["Zg", "Zg=", "====", "Zm9v=", "Zm9v====", "Zg==Zg==", "Zm8=\n", "-_-_"])
+    func `base64 with wrong padding or other characters is refused`(text: String) {
+        #expect(Base64.decode(text) == nil)
+    }
+
+    @Test(arguments: [
+        ("%2Fa%c3%a9", "/aé"), ("[é]%20", "[é] "), ("100%", "100%"), ("%zz%41%4", "%zzA%4"),
+        ("%FF", "\u{fffd}"),
+    ])
+    func `valid percent escapes are decoded, whatever is beside them`(text: String, decoded: String)
+    {
+        #expect(text.percentDecoded == decoded)
+    }
+
+    @Test(arguments: [
+        ("a*c", "abbc", true), ("a*c", "abcd", false), ("*", ".a", true), ("caf?", "café", true),
+        ("[bc]", "c", true), ("[bc]", "a", false), ("a[[]1]", "a[1]", true),
+        (#"a\b"#, #"a\b"#, true),
+    ])
+    func `a pattern matches by character`(pattern: String, name: String, matches: Bool) {
+        #expect(Glob.matches(name, pattern: pattern) == matches)
+    }
+
+    @Test func `an HTTP date has the format of RFC 9110`() {
+        #expect(
+            Timestamp(milliseconds: 1_793_499_057_999).httpText == "Sun, 01 Nov 2026 02:10:57 GMT")
     }
 
     @Test(

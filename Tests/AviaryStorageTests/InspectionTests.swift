@@ -162,16 +162,21 @@ struct InspectionTests {
         #expect(Timestamp(text) == nil)
     }
 
-    @Test(arguments: [
-        (Int64.min, "T16:47:04.192Z"), (-1, "T23:59:59.999Z"), (.max, "T07:12:55.807Z"),
-    ])
-    func `any stored time can be printed`(milliseconds: Int64, ending: String) {
-        #expect(Timestamp(milliseconds: milliseconds).text.hasSuffix(ending))
+    @Test(arguments: [(Int64.min, "-4712-"), (-1, "1969-12-31T23:59:59.999Z"), (.max, "506713-")])
+    func `any stored time can be printed`(milliseconds: Int64, start: String) {
+        #expect(Timestamp(milliseconds: milliseconds).text.hasPrefix(start))
+    }
+
+    @Test(arguments: [0, 1_795_227_057_000, 253_402_300_799_000] as [Int64])
+    func `every millisecond of a second is printed exactly`(second: Int64) {
+        let times = (second..<second + 1000).map { Timestamp(milliseconds: $0) }
+        #expect(times.map { Timestamp($0.text) } == times)
     }
 
     @Test(
         arguments: [
-            "", "yesterday", "2026-02-30", "2026-13-01", "2026-11-21T", "2026-11-21T25:00",
+            "", "yesterday", "2026-02-30", "2026-13-01", "2026-00-00", "9999-99-99", "2026-11-21T",
+            "2026-11-21T25:00",
             "2026-11-21T02:10:57.Z", "2026-11-21T02:10:57+1", "2026-11-21T02:10:57Zx", "20261121T",
             "2026-11-21 02:10:57 CET", "Sat Nov 21 02:10:57 CET 2026", "Sat Nov 31 02:10:57 2026",
         ])

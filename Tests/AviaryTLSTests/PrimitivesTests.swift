@@ -1,3 +1,4 @@
+import AviaryWire
 import Testing
 
 @testable import AviaryTLS
@@ -15,7 +16,7 @@ struct PrimitivesTests {
     func `an HMAC matches its test vector`(hash: HashFunction, expected: String) {
         let code = hash.hmac(
             of: Array("what do ya want for nothing?".utf8), key: Array("Jefe".utf8))
-        #expect(code.prefix(16).hexadecimal() == expected)
+        #expect(Hexadecimal.encode(code.prefix(16)).description == expected)
     }
 
     /// From RFC 6070 for SHA-1, and from OpenSSL for the others.
@@ -28,7 +29,7 @@ struct PrimitivesTests {
     func `PBKDF2 matches its test vector`(hash: HashFunction, expected: String) {
         let key = hash.pbkdf2(
             count: 20, password: Array("password".utf8), salt: Array("salt".utf8), rounds: 4096)
-        #expect(key.hexadecimal() == expected)
+        #expect(Hexadecimal.encode(key).description == expected)
     }
 
     /// Encrypted by OpenSSL, with a key and a vector of the bytes 0, 1, 2 and so on.

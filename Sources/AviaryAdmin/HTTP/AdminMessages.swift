@@ -60,21 +60,9 @@ struct AdminRequest: Sendable {
 
     func value(_ name: String) -> String? { query.first { $0.name == name }?.value }
 
-    /// Decodes percent escapes such as `%5B%5D`, and `+` as a space.
+    /// Jetty reads `+` as a space.
     private static func decoded(_ text: Substring) -> String {
-        var bytes: [UInt8] = []
-        var rest = Array(text.utf8)[...]
-        while let byte = rest.popFirst() {
-            if byte == UInt8(ascii: "%"), rest.count >= 2,
-                let value = UInt8(String(decoding: rest.prefix(2), as: UTF8.self), radix: 16)
-            {
-                bytes.append(value)
-                rest = rest.dropFirst(2)
-            } else {
-                bytes.append(byte == UInt8(ascii: "+") ? UInt8(ascii: " ") : byte)
-            }
-        }
-        return String(decoding: bytes, as: UTF8.self)
+        String(text.unicodeScalars.map { $0 == "+" ? " " : Character($0) }).percentDecoded
     }
 }
 

@@ -1,8 +1,9 @@
 package import AviaryClient
+import AviarySystem
 
 /// The criteria of the shell's `find`.
 package struct NodeFilter {
-    package var pattern: [Character]?
+    package var pattern: String?
     package var data: [UInt8]?
     package var isEphemeral = false
     package var owner: Int64?
@@ -30,40 +31,11 @@ package struct NodeFilter {
     }
 
     private func accepts(_ path: Path, _ stat: Stat) -> Bool {
-        if let pattern, !Glob.matches(pattern[...], Array(path.lastComponent)[...]) { return false }
+        if let pattern, !Glob.matches(path.lastComponent, pattern: pattern) { return false }
         if let owner, stat.ephemeralOwner != owner { return false }
         if let larger, stat.dataLength <= larger { return false }
         if isEmpty && stat.numChildren > 0 { return false }
         return !isEphemeral || stat.isEphemeral
-    }
-}
-
-/// Patterns with `*` and `?`.
-private enum Glob {
-    static func matches(
-        _ pattern: ArraySlice<Character>, _ text: ArraySlice<Character>
-    ) -> Bool {
-        var pattern = pattern
-        var text = text
-        // The backtracking point: the pattern after the last star, and the text it was tried at.
-        var retry: (pattern: ArraySlice<Character>, text: ArraySlice<Character>)?
-        while true {
-            if pattern.first == "*" {
-                pattern.removeFirst()
-                retry = (pattern, text)
-            } else if let letter = text.first, pattern.first == "?" || pattern.first == letter {
-                pattern.removeFirst()
-                text.removeFirst()
-            } else if text.isEmpty && pattern.isEmpty {
-                return true
-            } else if let back = retry, !back.text.isEmpty {
-                retry = (back.pattern, back.text.dropFirst())
-                pattern = back.pattern
-                text = back.text.dropFirst()
-            } else {
-                return false
-            }
-        }
     }
 }
 

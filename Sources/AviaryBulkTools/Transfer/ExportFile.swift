@@ -1,4 +1,5 @@
 import AviarySystem
+import AviaryWire
 
 /// The input file of an import, which is read line by line in several passes.
 final class ExportFile<Failure: Error> {

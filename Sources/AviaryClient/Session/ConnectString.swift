@@ -74,7 +74,8 @@ package struct ConnectString: Hashable, Sendable {
             chroot = try Self.chroot(text[slash...])
         }
 
-        let servers = text[..<slash].split(separator: ",").map(\.trimmed).filter { !$0.isEmpty }
+        let servers = text[..<slash].split(separator: ",").map(\.withoutSurroundingWhitespace)
+            .filter { !$0.isEmpty }
         if servers.isEmpty { throw Self.refused("the address names no server: write host:port") }
         hosts = try servers.enumerated().map { index, server throws(ClientError) in
             try Self.host(server, position: index + 1)
@@ -96,7 +97,7 @@ package struct ConnectString: Hashable, Sendable {
     private static func withPathAtEnd(_ text: String) -> String {
         var paths: [Substring] = []
         let hosts = text.split(separator: ",").map { part in
-            let part = part.trimmed
+            let part = part.withoutSurroundingWhitespace
             let slash = part.firstIndex(of: "/") ?? part.endIndex
             let colon = part[slash...].lastIndex(of: ":") ?? part.endIndex
             if slash < part.endIndex { paths.append(part[slash..<colon]) }
@@ -169,15 +170,6 @@ package struct ConnectString: Hashable, Sendable {
 
     private static func refused(_ detail: String) -> ClientError {
         ClientError(.invalidArgument, operation: "connect string", detail: detail)
-    }
-}
-
-extension Substring {
-    /// The text without leading and trailing whitespace.
-    fileprivate var trimmed: Substring {
-        let start = drop(while: \.isWhitespace)
-        guard let end = start.lastIndex(where: { !$0.isWhitespace }) else { return start }
-        return start[...end]
     }
 }
 

@@ -27,23 +27,33 @@ package struct FourLetterProbe: Sendable {
     ///
     /// - Throws: if the connection fails or times out.
     package func answer(to word: String) async throws(ConnectionFailure) -> String {
-        let answer = MultiThreadedEventLoopGroup.singleton.any().makePromise(of: String.self)
+        try await exchange { pipeline, answer in
+            let exchange = WordExchange(word) { text, error in
+                // In TLS 1.3 a server refuses a certificate only after the handshake.
+                if text.isEmpty, let error, case .insecure = ConnectionFailure(error) {
+                    return answer.fail(error)
+                }
+                answer.succeed(text)
+            }
+            try pipeline.syncOperations.addHandler(exchange)
+        }
+    }
+
+    /// Connects, and waits at most `limit` for the answer.
+    ///
+    /// - Parameter start: adds the handlers that turn `autoRead` on and fulfil the promise. It runs
+    ///   on the connection's event loop.
+    package func exchange<Answer: Sendable>(
+        _ start: @escaping @Sendable (ChannelPipeline, EventLoopPromise<Answer>) throws -> Void
+    ) async throws(ConnectionFailure) -> Answer {
+        let answer = MultiThreadedEventLoopGroup.singleton.any().makePromise(of: Answer.self)
         do {
             let channel = try await connect()
             channel.eventLoop.scheduleTask(in: Self.limit) {
                 answer.fail(ChannelError.connectTimeout(Self.limit))
                 channel.close(promise: nil)
             }
-            try await channel.eventLoop.submit {
-                let exchange = WordExchange(word) { text, error in
-                    // In TLS 1.3 a server refuses a certificate only after the handshake.
-                    if text.isEmpty, let error, case .insecure = ConnectionFailure(error) {
-                        return answer.fail(error)
-                    }
-                    answer.succeed(text)
-                }
-                try channel.pipeline.syncOperations.addHandler(exchange)
-            }.get()
+            try await channel.eventLoop.submit { try start(channel.pipeline, answer) }.get()
             return try await answer.futureResult.get()
         } catch {
             answer.fail(error)

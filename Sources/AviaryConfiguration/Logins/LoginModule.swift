@@ -1,4 +1,5 @@
 import AviarySystem
+import AviaryText
 import AviaryWire
 
 /// An entry of a section in a JAAS file.
@@ -30,14 +31,7 @@ package struct LoginModule {
         else {
             return String(text.trimmingPrefix("file:"))
         }
-        var (bytes, rest) = ([UInt8](), text.utf8.dropFirst(scheme.utf8.count - 1))
-        while let byte = rest.popFirst() {
-            let digits = String(decoding: rest.prefix(2), as: UTF8.self)
-            let escaped = byte == UInt8(ascii: "%") ? UInt8(digits, radix: 16) : nil
-            if escaped != nil { rest = rest.dropFirst(2) }
-            bytes.append(escaped ?? byte)
-        }
-        return String(decoding: bytes, as: UTF8.self)
+        return text.dropFirst(scheme.count - 1).percentDecoded
     }
 
     /// Replaces each `${name}` in a value. As an extension to Java's syntax, `${$}` is a dollar

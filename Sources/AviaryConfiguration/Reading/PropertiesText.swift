@@ -163,13 +163,10 @@ private struct EntryReader {
     }
 
     private mutating func hexadecimalUnit() throws(PropertiesText.SyntaxError) -> UInt16 {
-        let digits = units[position...].prefix(4)
-        var value: UInt16 = 0
-        for digit in digits {
-            guard let number = Unit.hexadecimalValue(of: digit) else { throw malformedEscape }
-            value = value << 4 | number
-        }
-        guard digits.count == 4 else { throw malformedEscape }
+        let digits = String(decoding: units[position...].prefix(4), as: UTF16.self)
+        guard digits.count == 4, digits.allSatisfy(\.isHexDigit),
+            let value = UInt16(digits, radix: 16)
+        else { throw malformedEscape }
         position += 4
         return value
     }
@@ -205,13 +202,4 @@ private enum Unit {
 
     /// Whether `unit` is `=` or `:`.
     static func isSeparator(_ unit: UInt16) -> Bool { unit == 0x3D || unit == 0x3A }
-
-    static func hexadecimalValue(of unit: UInt16) -> UInt16? {
-        switch unit {
-        case 0x30...0x39: unit - 0x30
-        case 0x41...0x46: unit - 0x41 + 10
-        case 0x61...0x66: unit - 0x61 + 10
-        default: nil
-        }
-    }
 }

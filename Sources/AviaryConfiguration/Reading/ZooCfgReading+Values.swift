@@ -82,7 +82,8 @@ extension Int {
 }
 
 extension String {
-    /// Trims like Java's `String.trim`, removing spaces and control characters.
+    /// Trims like Java's `String.trim`, removing spaces and control characters. Unicode's other
+    /// spaces stay, since they are part of a value for Apache.
     package var trimmed: String {
         let scalars = unicodeScalars
         guard let first = scalars.firstIndex(where: { $0.value > 0x20 }),

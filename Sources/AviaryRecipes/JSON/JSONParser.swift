@@ -1,3 +1,5 @@
+import AviaryClient
+
 /// Parses one JSON document according to RFC 8259.
 struct JSONParser {
     private let text: [UInt8]
@@ -7,12 +9,11 @@ struct JSONParser {
     private var depth = 0
     /// The maximum nesting depth, which prevents a stack overflow.
     private static let deepest = 256
-    private static let byteOrderMark = "\u{feff}".utf8
 
     init(_ text: [UInt8], isLenient: Bool = false) {
         self.text = text
         self.isLenient = isLenient
-        if isLenient, text.starts(with: Self.byteOrderMark) { offset = Self.byteOrderMark.count }
+        if isLenient { offset = text.withoutByteOrderMark.startIndex }
     }
 
     mutating func parseDocument() throws(JSONError) -> JSON {

@@ -2,6 +2,7 @@ import AviaryConfiguration
 import AviaryCore
 import AviaryDigests
 import AviarySystem
+import AviaryText
 import AviaryWire
 
 extension Authentication {

@@ -1,3 +1,4 @@
+import AviaryClient
 import AviarySystem
 import NIOPosix
 

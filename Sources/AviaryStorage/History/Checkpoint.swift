@@ -39,9 +39,8 @@ package enum CheckpointFile {
         from files: borrowing Files
     ) throws(StorageError) -> [Checkpoint] {
         let text = try files.text(of: name, limit: maximumBytes) ?? ""
-        return text.trimmingPrefix("\u{feff}").split(whereSeparator: \.isNewline).compactMap {
-            Checkpoint(line: $0)
-        }
+        let lines = Substring(text.utf8.withoutByteOrderMark).split(whereSeparator: \.isNewline)
+        return lines.compactMap { Checkpoint(line: $0) }
     }
 
     package static func save<Files: FileSystem & ~Copyable>(

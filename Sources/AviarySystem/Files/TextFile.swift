@@ -1,3 +1,4 @@
+import AviaryWire
 import Glibc
 
 /// An error in reading a text file. `reason` is the rest of a message that starts with the file's
@@ -13,13 +14,6 @@ package struct TextFileError: Error {
 package typealias TextFileReader = (String) throws(TextFileError) -> String
 
 extension ArraySlice<UInt8> {
-    /// The text without a UTF-8 byte order mark, which would otherwise become part of the first
-    /// word.
-    package var withoutByteOrderMark: Self {
-        let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
-        return starts(with: mark) ? dropFirst(mark.count) : self
-    }
-
     /// The index of the first line feed. Unlike `firstIndex(of:)`, this is fast for callers that are
     /// compiled without optimization.
     package var firstNewline: Int? {
@@ -50,7 +44,7 @@ package func readTextFile(
         throw TextFileError(
             reason: reason, isMissing: error == .notFound, isDenied: error == .permissionDenied)
     }
-    let content = bytes[...].withoutByteOrderMark
+    let content = bytes.withoutByteOrderMark
     if let text = String(validating: content, as: UTF8.self) { return text }
     guard mayBeLatin1, !content.contains(0) else {
         throw TextFileError(reason: "is not UTF-8 text; save it as UTF-8")

@@ -1,3 +1,5 @@
+import AviaryWire
+
 #if canImport(FoundationEssentials)
     import FoundationEssentials
 #else
@@ -55,29 +57,16 @@ package struct PEMBlock {
             let label = part.prefix { $0 != "-" }
             let rest = part[label.endIndex...].drop { $0 == "-" }
             let content = rest.firstRange(of: end).map { rest[..<$0.lowerBound] } ?? ""
-            let lines = content.split(whereSeparator: \.isNewline).map(\.trimmed)
+            let lines = content.split(whereSeparator: \.isNewline).map(
+                \.withoutSurroundingWhitespace)
             return PEMBlock(String(label), lines.filter { !$0.isEmpty })
         }
     }
 
     /// Decodes UTF-8, or UTF-16 as some editors save it. Binary data simply yields no blocks.
     static func text(of bytes: [UInt8]) -> String {
-        let marks: [[UInt8]] = [[0xFF, 0xFE], [0xFE, 0xFF]]
-        guard let mark = marks.first(where: { bytes.starts(with: $0) }) else {
-            return String(decoding: bytes, as: UTF8.self)
-        }
-        let units = stride(from: 2, to: bytes.count - 1, by: 2).map { index in
-            let (first, second) = (UInt16(bytes[index]), UInt16(bytes[index + 1]))
-            return mark[0] == 0xFF ? second << 8 | first : first << 8 | second
-        }
-        return String(decoding: units, as: UTF16.self)
-    }
-}
-
-extension Substring {
-    fileprivate var trimmed: Substring {
-        let start = drop(while: \.isWhitespace)
-        guard let end = start.lastIndex(where: { !$0.isWhitespace }) else { return start }
-        return start[...end]
+        let isUTF16 = bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF])
+        if isUTF16 { return String(bytes: bytes, encoding: .utf16) ?? "" }
+        return String(decoding: bytes, as: UTF8.self)
     }
 }

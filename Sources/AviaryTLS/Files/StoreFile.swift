@@ -1,4 +1,5 @@
 package import AviaryDigests
+import AviaryWire
 
 #if canImport(Darwin)
     import Darwin
@@ -61,10 +62,9 @@ package struct StoreFile: Sendable, Hashable {
     func secret() throws(TLSFileError) -> String? {
         guard let passwordPath else { return password?.exposed }
         let bytes = try FileBytes.read(passwordPath, limit: Self.maximumSecretBytes)
-        guard var text = String(validating: bytes, as: UTF8.self) else {
+        guard var text = String(validating: bytes.withoutByteOrderMark, as: UTF8.self) else {
             throw TLSFileError(passwordPath, "is not UTF-8 text; save the password as UTF-8")
         }
-        if text.unicodeScalars.first == "\u{FEFF}" { text.unicodeScalars.removeFirst() }
 
         // Spaces on the password's own line are part of it.
         while let lineEnd = text.lastIndex(where: \.isNewline),

@@ -1,3 +1,4 @@
+import AviaryWire
 import SwiftASN1
 
 /// A certificate's subject in Java's format, which is the form stored in ACLs.
@@ -25,11 +26,7 @@ enum JavaName {
         guard parts.count == 2, let type = parts[0].objectIdentifier else { return "" }
         let keyword = keywords[type]
         if let keyword, let value = string(parts[1]) { return "\(keyword)=\(escaped(value))" }
-        let digits = parts[1].encodedBytes.map { byte in
-            let digits = String(byte, radix: 16)
-            return digits.count == 1 ? "0\(digits)" : digits
-        }
-        return "\(keyword ?? "\(type)")=#\(digits.joined())"
+        return "\(keyword ?? "\(type)")=#\(Hexadecimal.encode(parts[1].encodedBytes))"
     }
 
     /// Decodes an ASN.1 string. Returns nil for string types that Java prints in hexadecimal.

@@ -1,4 +1,5 @@
 import CCertificates
+import NIOCore
 import SwiftASN1
 
 /// A DNS name or IP address in a certificate.
@@ -22,7 +23,9 @@ enum HostPattern: CustomStringConvertible {
 
     var description: String {
         switch self {
-        case .address(let bytes): IPText.text(of: bytes) ?? "a malformed address"
+        case .address(let bytes):
+            (try? SocketAddress(packedIPAddress: ByteBuffer(bytes: bytes), port: 0))?.ipAddress
+                ?? "a malformed address"
         case .name(let name): IPText.bytes(of: name) == nil ? name : "the DNS name \(name)"
         }
     }

@@ -1,3 +1,5 @@
+import AviaryWire
+
 /// Fingerprints of the files that an endpoint uses, so that tools can tell whether a server has
 /// loaded a copy of the same files.
 package struct LoadedCertificates: Hashable, Sendable {
@@ -20,7 +22,7 @@ package struct LoadedCertificates: Hashable, Sendable {
 
     /// The first eight bytes of the SHA-256 hash, in hexadecimal.
     package static func fingerprint(of bytes: [UInt8]) -> String {
-        HashFunction.sha256.hash(bytes).prefix(8).hexadecimal()
+        Hexadecimal.encode(HashFunction.sha256.hash(bytes).prefix(8)).description
     }
 }
 

@@ -1,3 +1,4 @@
+import AviaryWire
 import SwiftASN1
 
 /// An entry of a certificate revocation list.
@@ -37,8 +38,8 @@ struct Revocation: Hashable, Sendable {
     private init(serial integer: ArraySlice<UInt8>?, _ issuer: String) {
         let bytes = DER.content(of: integer ?? [])
         // Drop the leading zero byte that keeps the number positive.
-        serial = (bytes.count > 1 && bytes.first == 0 ? bytes.dropFirst() : bytes).hexadecimal(
-            separator: ":")
+        serial = Hexadecimal.withColons(
+            bytes.count > 1 && bytes.first == 0 ? bytes.dropFirst() : bytes)
         self.issuer = String(issuer.map { $0.isNewline ? " " : $0 })
     }
 }
@@ -66,11 +67,5 @@ extension DER {
         let width = first < 0x80 ? 0 : min(first - 0x80, 4)
         let long = bytes.dropFirst(2).prefix(width).reduce(0) { $0 << 8 | Int($1) }
         return bytes.dropFirst(2 + width).prefix(first < 0x80 ? first : long)
-    }
-}
-
-extension Sequence<UInt8> {
-    package func hexadecimal(separator: String = "") -> String {
-        map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined(separator: separator)
     }
 }

@@ -1,4 +1,5 @@
 import AviaryConfiguration
+import AviaryText
 import AviaryWire
 
 /// The `zoo.cfg` settings and the JAAS file that are derived from a container's TLS and password

@@ -6,6 +6,7 @@ import AviaryLoad
 import AviarySystem
 import AviaryTLS
 import AviaryWire
+import NIOHTTP1
 import Zab
 
 /// Collects the data for `aviary doctor`: two samples of every member that can be found.
@@ -170,8 +171,8 @@ struct Examination: Sendable {
     private func isAdminOpen(_ host: Host) async -> Bool {
         if host.isSocket || HostAddresses.isLoopback(host.name) { return false }
         let adminProbe = FourLetterProbe(host: host.name, port: 8080)
-        let answer = await adminProbe.ask("GET /commands/ruok HTTP/1.0\r\n\r\n")
-        return answer?.contains("\"command\"") ?? false
+        let response = try? await adminProbe.response(to: .GET, "/commands/ruok")
+        return response?.body.contains("\"command\"") ?? false
     }
 }
 

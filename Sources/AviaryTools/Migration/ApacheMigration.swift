@@ -4,6 +4,7 @@ package import AviaryConfiguration
 import AviaryStorage
 import AviarySystem
 import AviaryText
+import AviaryWire
 
 /// Reads an Apache server, reports what a move changes, and writes Aviary's configuration.
 package struct ApacheMigration: ParsableArguments {
@@ -112,7 +113,7 @@ package struct ApacheMigration: ParsableArguments {
             let bytes = try attempt("read \(commandLine)") {
                 try Files.read(commandLine, limit: 8 << 20)
             }
-            guard let text = String(validating: bytes[...].withoutByteOrderMark, as: UTF8.self)
+            guard let text = String(validating: bytes.withoutByteOrderMark, as: UTF8.self)
             else {
                 throw UsageError("\(commandLine) is not UTF-8 text")
             }

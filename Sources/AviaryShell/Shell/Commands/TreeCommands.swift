@@ -74,7 +74,8 @@ extension Command {
         "find", "[--name pattern] [--data text] [--ephemeral] [--larger bytes] [path]",
         "Prints the paths of the nodes below a node that match all options.",
         options: [
-            CommandOption("name", "pattern", "the name matches; * is any text, ? any character"),
+            CommandOption(
+                "name", "pattern", "the name matches; * is any text, ? any character, [ab] a or b"),
             CommandOption("data", "text", "the data holds this text"),
             CommandOption("ephemeral", "a session owns it"),
             CommandOption("owner", "session", "this session owns it, as 0x10000115791007f"),
@@ -97,7 +98,7 @@ extension Command {
 extension NodeFilter {
     fileprivate init(_ invocation: Invocation) throws(ShellError) {
         self.init()
-        pattern = invocation.value("name").map(Array.init)
+        pattern = invocation.value("name")
         data = invocation.value("data").map { Array($0.utf8) }
         isEphemeral = invocation.has("ephemeral")
         isEmpty = invocation.has("empty")

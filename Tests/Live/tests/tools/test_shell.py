@@ -336,6 +336,7 @@ class Trees(ShellCase):
     def test_find_looks_at_names_data_and_sizes(self):
         for options, names in ((('--name', 'x*'), ['/a/x']), (('--data', 'need'), ['/b']),
                                (('--larger', '2'), ['', '/a/x/y', '/b']),
+                               (('--name', '[bc]'), ['/b']),
                                (('--ephemeral',), []), (('--empty',), ['/a/x/y', '/b'])):
             found = self.shell('find', self.path, *options).split()
             self.assertEqual(found, [self.path + name for name in names], options)
