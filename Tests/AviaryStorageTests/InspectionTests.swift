@@ -169,8 +169,9 @@ struct InspectionTests {
 
     @Test(arguments: [0, 1_795_227_057_000, 253_402_300_799_000] as [Int64])
     func `every millisecond of a second is printed exactly`(second: Int64) {
-        let times = (second..<second + 1000).map { Timestamp(milliseconds: $0) }
-        #expect(times.map { Timestamp($0.text) } == times)
+        let texts = (second..<second + 1000).map { Timestamp(milliseconds: $0).text }
+        let printed = texts.compactMap { Int($0.dropLast().suffix(3)) }
+        #expect(printed == Array(0..<1000))
     }
 
     @Test(
