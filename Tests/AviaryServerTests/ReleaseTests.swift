@@ -28,7 +28,10 @@ struct ReleaseTests {
         let expected = try String(
             contentsOfFile: directory.path + "/expected.jsonl", encoding: .utf8
         ).split(separator: "\n").map { line in
-            try JSONDecoder().decode(StoredNode.self, from: Data(line.utf8))
+            // The recordings before 0.3.0 have the value under `data`.
+            let key = line.contains(#""base64":"#) ? #""base64":"# : #""data":"#
+            let text = String(line.replacing(key, with: #""value":"#))
+            return try JSONDecoder().decode(StoredNode.self, from: Data(text.utf8))
         }
         #expect(expected.count > 100)
 
@@ -74,7 +77,7 @@ private struct StoredNode: Decodable, Equatable {
     }
 
     let path: String
-    let data: Data?
+    let value: Data?
     let czxid: String
     let mzxid: String
     let pzxid: String
@@ -92,7 +95,7 @@ private struct StoredNode: Decodable, Equatable {
     init(path: String, _ node: TreeSnapshot.Node, _ acl: [ACL]) {
         let stat = node.clientStat
         self.path = path
-        data = node.data.map { Data($0) }
+        value = node.data.map { Data($0) }
         czxid = stat.czxid.description
         mzxid = stat.mzxid.description
         pzxid = stat.pzxid.description
