@@ -39,7 +39,7 @@ struct DataVersions: Sendable {
             let (version, extraBytes) = (node.stat.version, Self.stepBytes(for: node))
             let obstacle: String? =
                 if !(0...Self.maximumVersion).contains(version) || requestBytes > limit {
-                    "its steps do not fit into one request"
+                    "the writes that would raise its version do not fit into one request"
                 } else if mayWrite[node.acl] == false {
                     "its ACL does not let this login write to it"
                 } else if steps + Int(version) > Self.maximumSteps

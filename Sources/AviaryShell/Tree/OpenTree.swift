@@ -170,6 +170,10 @@ extension OpenTree.Line {
         }
     }
 
+    var isUnreadable: Bool {
+        if case .node(let node, _) = content { node.stat == nil } else { false }
+    }
+
     /// The annotations shown after a node's name.
     var details: [String] {
         guard case .node(let node, let isOpen) = content else { return [] }

@@ -112,7 +112,9 @@ package struct TreeCommand: AsyncParsableCommand {
                 }
                 continue
             }
-            let details = stat ? line.details.map { "  " + $0 }.joined() : ""
+
+            // An unreadable node would otherwise look like a leaf.
+            let details = stat || line.isUnreadable ? line.details.map { "  " + $0 }.joined() : ""
             output.line(
                 line.indent + line.marker + line.name(below: tree.top) + output.dim(details))
         }

@@ -54,16 +54,24 @@ extension Command {
 
 extension Shell {
     /// Like zkCli.sh, continues past nodes that fail, and reports them on standard output.
+    ///
+    /// Deviation: the command then fails, since those nodes may still be open. One that was deleted meanwhile does not count.
     fileprivate func setAll(
         _ top: Path, _ acl: [ACL], _ version: Int32?
     ) async throws(ShellError) {
         let paths = try await paths(from: top)
+        var unchanged = 0
         do throws(ClientError) {
             try await client.setACL(of: paths, to: acl, version: version) { path, refusal in
                 console.line(ShellError.text(of: refusal, path))
+                if refusal != .noNode { unchanged += 1 }
             }
         } catch {
             throw ShellError(error)
+        }
+        if unchanged > 0 {
+            throw ShellError(
+                "The ACL was not set on \(unchanged) of \(Words.count(paths.count, "node"))")
         }
         if form != .plain { answer(.done) }
     }

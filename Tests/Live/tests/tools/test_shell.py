@@ -50,13 +50,15 @@ DIFFERENT = {
     ('add_watch', 'removewatches -r /aw'): ('3.8.0 has no -r', (NO_WATCH,)),
     ('add_watch', 'removewatches'): (
         'with -p and -r', ('err: removewatches path [-c|-d|-p|-r|-a] [-l]',)),
-    ('acl', 'setAcl -R -v 0 /a/b world:anyone:cdrwa'): (ONE_A_LINE, (
+    ('acl', 'setAcl -R -v 0 /a/b world:anyone:cdrwa'): (f'{ONE_A_LINE}; {SAYS_MORE}', (
         'out: KeeperErrorCode = BadVersion for /a/b',
-        'out: KeeperErrorCode = BadVersion for /a/b/c')),
-    ('acl', 'setAcl -R /a foo:bar:r'): (ONE_A_LINE, (
+        'out: KeeperErrorCode = BadVersion for /a/b/c',
+        'err: The ACL was not set on 2 of 2 nodes')),
+    ('acl', 'setAcl -R /a foo:bar:r'): (f'{ONE_A_LINE}; {SAYS_MORE}', (
         'out: KeeperErrorCode = InvalidACL for /a',
         'out: KeeperErrorCode = InvalidACL for /a/b',
-        'out: KeeperErrorCode = InvalidACL for /a/b/c')),
+        'out: KeeperErrorCode = InvalidACL for /a/b/c',
+        'err: The ACL was not set on 3 of 3 nodes')),
     ('config', 'reconfig -file /none'): (
         OWN_WORDS,
         ('err: Error processing /none: cannot be opened: No such file or directory',)),

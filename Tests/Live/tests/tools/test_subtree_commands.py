@@ -129,7 +129,8 @@ class Overwrites(SubtreeCase):
     def test_setting_acls_continues_after_a_refusal(self):
         self.set_acl('/top/n25', READ_ONLY)
         run = self.shell('setAcl', '-R', '/top', 'world:anyone:rwa')
-        self.assertEqual((0, 'KeeperErrorCode = NoAuth for /top/n25\n'), (run.returncode, run.stdout))
+        self.assertEqual((1, 'KeeperErrorCode = NoAuth for /top/n25\n'), (run.returncode, run.stdout))
+        self.assertIn('The ACL was not set on 1 of ', run.stderr)
         self.assertEqual((b'old', 1), self.node(self.paths[-1]))
 
 

@@ -139,6 +139,7 @@ class Printed(TreeCase):
         self.client.create(f'{self.path}/half/x')
         self.assertEqual(self.tree('-s', self.path).splitlines()[1:], [
             '    half  may not be read', '    open'])
+        self.assertEqual(self.tree(self.path).splitlines()[1:], ['    half  may not be read', '    open'])
 
     def test_who_may_read_it_sees_it(self):
         self.client.authenticate('digest', 'bob:secret')
