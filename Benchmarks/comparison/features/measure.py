@@ -25,7 +25,9 @@ def measure(bench: Bench, rows: Sequence[Row], seed: int) -> dict[str, Any]:
         # The servers end before their folders are removed.
         stack.push(bench)
 
-        for row in rows:
+        # A row follows its baseline, since a shared machine's speed drifts within minutes.
+        names = [row.name for row in rows]
+        for row in sorted(rows, key=lambda row: names.index(row.baseline or row.name)):
             takers = [build for build in builds if row.has_counterpart or not build.is_apache]
             # The large size goes first, since it warms Java up sooner.
             samples = {size: compare(takers, row, size, seed, bench.few_rounds) for size in reversed(row.sizes)}
