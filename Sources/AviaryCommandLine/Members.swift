@@ -1,4 +1,3 @@
-package import AviaryText
 package import AviaryWire
 package import Zab
 
@@ -6,12 +5,8 @@ extension [ServerID] {
     package var listed: String { map(\.description).joined(separator: ", ") }
 }
 
-extension JSONWriter {
-    package mutating func add(_ key: StaticString, _ ids: [ServerID]) {
-        beginArray(key)
-        for id in ids { add(nil, id.rawValue) }
-        endArray()
-    }
+extension ServerID: Encodable {
+    package func encode(to encoder: any Encoder) throws { try rawValue.encode(to: encoder) }
 }
 
 extension EnsembleConfiguration.Member {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import AviaryLoad
 import AviaryStorage
 import AviarySystem
 package import AviaryText
@@ -31,7 +32,10 @@ package final class Output {
         flush()
     }
 
-    /// One JSON value on a line of its own.
+    /// One JSON object on a line of its own, with its keys sorted.
+    package func json(_ object: JSONObject) { line(jsonLine(object)) }
+
+    /// The same for each of many nodes or transactions, for which `JSONEncoder` is too slow.
     package func json(_ write: (inout JSONWriter) -> Void) {
         var writer = JSONWriter()
         write(&writer)

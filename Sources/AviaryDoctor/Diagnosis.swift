@@ -33,7 +33,7 @@ package struct Diagnosis: Sendable {
             }
         }
         self.findings = findings.enumerated()
-            .sorted { ($0.element.urgency, $0.offset) < ($1.element.urgency, $1.offset) }
+            .sorted { ($0.element.severity, $0.offset) < ($1.element.severity, $1.offset) }
             .map(\.element)
         self.silentCount = silentCount
         self.skipped = skipped.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
@@ -117,9 +117,9 @@ package struct Diagnosis: Sendable {
     }
 
     private static func unknown(
-        _ problem: String, _ advice: String, _ check: String = "gone"
+        _ problem: String, _ advice: String, _ check: String = "unreachable"
     ) -> Finding {
-        Finding(urgency: .unknown, check: check, problem: problem, advice: advice)
+        Finding(severity: .unknown, check: check, problem: problem, advice: advice)
     }
 }
 
@@ -127,9 +127,9 @@ extension Finding {
     /// This finding, with advice that begins with what was assumed about the servers that it blames.
     fileprivate func statingAssumptions(about servers: [MemberFacts]) -> Finding {
         let assumptions = servers.filter { problem.contains($0.name) }.compactMap(\.assumption)
-        if urgency > .note || assumptions.isEmpty { return self }
+        if severity > .note || assumptions.isEmpty { return self }
         return Finding(
-            urgency: urgency, check: check, problem: problem,
+            severity: severity, check: check, problem: problem,
             advice: "Check first: \(assumptions.joined(separator: "; ")). \(advice)")
     }
 }

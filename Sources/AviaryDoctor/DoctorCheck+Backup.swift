@@ -23,7 +23,7 @@ extension DoctorCheck {
         let range =
             "The continuous backup is restorable from \(start > 0 ? text(start) : "an unknown time") to \(lag.whole) s ago."
         let verify = "aviary data verify, on the backup's directory, lists all its ranges."
-        var found: [(Finding.Urgency, problem: String, advice: String)] = []
+        var found: [(Finding.Severity, problem: String, advice: String)] = []
         if lag <= maximumBackupLagSeconds {
             found.append((.info, range, verify))
         } else if facts.members.count(where: { $0.now.values != nil }) < facts.configuration?
@@ -68,7 +68,7 @@ extension DoctorCheck {
     }
 
     private static func diverged(at time: String) -> (
-        Finding.Urgency, problem: String, advice: String
+        Finding.Severity, problem: String, advice: String
     ) {
         (
             .serious,

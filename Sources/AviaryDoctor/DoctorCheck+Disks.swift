@@ -11,7 +11,7 @@ extension DoctorCheck {
 
     private static let stalledWrites = DoctorCheck("stalled-writes") { facts in
         let found = facts.members.compactMap {
-            member -> (Finding.Urgency, problem: String, advice: String)? in
+            member -> (Finding.Severity, problem: String, advice: String)? in
             guard let problem = member.now.diskProblem else { return nil }
             let risk =
                 member.now.isLogWritable

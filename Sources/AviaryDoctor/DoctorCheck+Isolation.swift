@@ -9,7 +9,7 @@ extension DoctorCheck {
         sessionSecrets, ensembleSettings, inheritance, quotaEnforcement, openNodes,
     ]
 
-    private typealias Found = (Finding.Urgency, problem: String, advice: String)
+    private typealias Found = (Finding.Severity, problem: String, advice: String)
 
     private static let sessionSecrets = DoctorCheck("session-secrets", comparesMembers: true) {
         facts in

@@ -5,12 +5,13 @@ import Zab
 /// Checks of member availability, leadership, and agreement on the membership.
 extension DoctorCheck {
     static let membership = [
-        gone, leaderless, twoWorlds, noSpare, wrongNumber, names, differentSettings, clocks,
+        unreachable, leaderless, splitBrain, noRedundancy, wrongNumber, names, differentSettings,
+        clocks,
         elections, unfinishedChange, lostWrites, keeperExtensions, distantLeader,
     ]
 
-    private static let gone = DoctorCheck("gone", comparesMembers: true) { facts in
-        var found: [(Finding.Urgency, problem: String, advice: String)] = []
+    private static let unreachable = DoctorCheck("unreachable", comparesMembers: true) { facts in
+        var found: [(Finding.Severity, problem: String, advice: String)] = []
         for member in facts.members {
             if facts.isOutsider(member) {
                 found.append(
@@ -92,7 +93,7 @@ extension DoctorCheck {
         + "After a restore or a lost disk, see \"A member that does not join\" in operate.md. "
         + "If a majority is lost for good, see aviary data recover-quorum --help."
 
-    private static let twoWorlds = DoctorCheck("two-trees", comparesMembers: true) { facts in
+    private static let splitBrain = DoctorCheck("split-brain", comparesMembers: true) { facts in
         let alone = facts.serving.filter { $0.now.mode == .standalone }.map(\.name)
         let leaders = facts.members.distinctLeaders.map(\.name)
         let advice =
@@ -151,7 +152,7 @@ extension DoctorCheck {
         ])
     }
 
-    private static let noSpare = DoctorCheck("no-spare") { facts in
+    private static let noRedundancy = DoctorCheck("no-redundancy") { facts in
         let voters = facts.voterCount
         if facts.configuration?.voters.count == 1, facts.leader != nil {
             return .all([
@@ -166,7 +167,7 @@ extension DoctorCheck {
             return isHidden ? .missing("add the leader to --server") : .nothing
         }
         if let view = facts.view, !view.configuration.groups.isEmpty {
-            return noSpare(withGroups: view)
+            return noRedundancy(withGroups: view)
         }
         let seen = facts.view.flatMap { view -> Int? in
             let states = view.configuration.voters.map { view[$0].state }
@@ -192,7 +193,7 @@ extension DoctorCheck {
         ])
     }
 
-    private static func noSpare(withGroups view: EnsembleView) -> Result {
+    private static func noRedundancy(withGroups view: EnsembleView) -> Result {
         if view.spareVoters > 0 { return .nothing }
         let states = view.configuration.voters.map { view[$0].state }
         if states.contains(.unknown) { return .missing("add the other members to --server") }
@@ -231,7 +232,7 @@ extension DoctorCheck {
             return .nothing
         }
         let advice = "Correct the file myid in its dataDir, and restart it."
-        var found: [(Finding.Urgency, problem: String, advice: String)] = []
+        var found: [(Finding.Severity, problem: String, advice: String)] = []
         var named: Set<Int> = []
         for (member, id) in known {
             let others = known.filter { $0.0.name != member.name && $0.1 == id }.map(\.0.name)
@@ -274,7 +275,7 @@ extension DoctorCheck {
         guard known.count > 1 else {
             return known.isEmpty ? .lacking("conf") : .nothing
         }
-        var found: [(Finding.Urgency, problem: String, advice: String)] = []
+        var found: [(Finding.Severity, problem: String, advice: String)] = []
         for key in ["tickTime", "initLimit", "syncLimit", "maxSessionTimeout"] {
             let values = known.compactMap { member in
                 member.now.settings?[key].map { (member.name, $0) }
@@ -294,7 +295,7 @@ extension DoctorCheck {
                     "\(names) \(names.contains(",") ? "have" : "has") another list of members than "
                         + "\(reference).",
                     facts.members.distinctLeaders.count > 1
-                        ? "They have different leaders, so first choose the tree to keep: see two-trees."
+                        ? "They have different leaders, so first choose the tree to keep: see split-brain."
                         : "Copy the list of the majority to the others, and restart them."
                 ))
         }

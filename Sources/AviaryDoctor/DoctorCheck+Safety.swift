@@ -86,7 +86,7 @@ extension DoctorCheck {
     private static let losing = ["3.9.3": "ZOOKEEPER-4925"]
 
     private static let versions = DoctorCheck("versions") { facts in
-        var found: [(Finding.Urgency, problem: String, advice: String)] = []
+        var found: [(Finding.Severity, problem: String, advice: String)] = []
         let known = facts.serving.compactMap { member in
             member.now.version.map { (member.name, $0) }
         }
@@ -162,7 +162,7 @@ extension DoctorCheck {
     }
 
     private static func expiringClient(of member: MemberFacts) -> (
-        Finding.Urgency, problem: String, advice: String
+        Finding.Severity, problem: String, advice: String
     )? {
         guard let (days, state) = expiry("tls_client_certificate_days_left", of: member) else {
             return nil
@@ -175,7 +175,7 @@ extension DoctorCheck {
 
     /// No problem by itself, since a connection keeps its certificate when the client gets a new one.
     private static func agedClient(of member: MemberFacts) -> (
-        Finding.Urgency, problem: String, advice: String
+        Finding.Severity, problem: String, advice: String
     )? {
         guard let (_, state) = expiry("tls_aged_client_certificate_days_left", of: member) else {
             return nil

@@ -1,6 +1,6 @@
 /// A current or imminent problem of an ensemble, with advice for fixing it.
 package struct Finding: Sendable, Hashable {
-    package enum Urgency: Sendable, Hashable, CaseIterable, Comparable {
+    package enum Severity: Sendable, Hashable, CaseIterable, Comparable {
         /// Data or service is at risk now.
         case serious
         /// Data or service will be at risk.
@@ -34,7 +34,7 @@ package struct Finding: Sendable, Hashable {
         }
     }
 
-    package let urgency: Urgency
+    package let severity: Severity
     /// The check that produced this finding, as `--only` names it.
     package let check: String
     /// The problem, as a sentence.
@@ -59,7 +59,7 @@ package struct DoctorCheck: Sendable {
 
     /// A check's result: findings, or how to get the missing facts.
     enum Result {
-        case all([(Finding.Urgency, problem: String, advice: String)])
+        case all([(Finding.Severity, problem: String, advice: String)])
         case missing(String)
         /// The four letter words that the check needs.
         case words([String])
@@ -88,14 +88,14 @@ package struct DoctorCheck: Sendable {
         switch run(facts) {
         case .all(let all):
             outcome.findings = all.map {
-                Finding(urgency: $0.0, check: name, problem: $0.problem, advice: $0.advice)
+                Finding(severity: $0.0, check: name, problem: $0.problem, advice: $0.advice)
             }
         case .missing(let remedy): outcome.remedy = remedy
         case .inapplicable(let remedy, let remark):
             outcome.remedyIfNamed = remedy
             if let (problem, advice) = remark {
                 outcome.findings = [
-                    Finding(urgency: .remark, check: name, problem: problem, advice: advice)
+                    Finding(severity: .remark, check: name, problem: problem, advice: advice)
                 ]
             }
         case .words(let words):
@@ -108,14 +108,7 @@ package struct DoctorCheck: Sendable {
         return outcome
     }
 
-    /// Aliases of check names. Findings keep the original name, because scripts match on it.
-    private static let aliases = [
-        "unreachable": "gone", "split-brain": "two-trees", "no-redundancy": "no-spare",
-    ]
-
-    package func isNamed(_ name: String) -> Bool { self.name == Self.aliases[name] ?? name }
-
-    /// All checks, in the order in which their findings are reported within each urgency.
+    /// All checks, in the order in which their findings are reported within each severity.
     package static let all = membership + disks + load + safety + isolation
 }
 
@@ -131,7 +124,7 @@ extension DoctorCheck {
         _ name: String, needing key: String? = nil,
         _ find:
             @escaping @Sendable (MemberFacts, EnsembleFacts) -> (
-                Finding.Urgency, problem: String, advice: String
+                Finding.Severity, problem: String, advice: String
             )?
     ) -> DoctorCheck {
         DoctorCheck(name) { facts in
@@ -150,7 +143,7 @@ extension DoctorCheck {
     private static func unanswered(
         _ check: String, lacking key: String, among members: [MemberFacts]
     )
-        -> (Finding.Urgency, problem: String, advice: String)?
+        -> (Finding.Severity, problem: String, advice: String)?
     {
         let earlier = members.filter {
             $0.now.version?.isAviary == true && $0.now.value(key) == nil
@@ -168,9 +161,9 @@ extension DoctorCheck {
     /// Judges a maximum or a mean since a server's start. The exit status is about the present, so the finding
     /// is a problem only if the same has happened during the examination.
     static func ofHistory(
-        _ urgency: Finding.Urgency, isPresent: Bool, problem: String, advice: String
-    ) -> (Finding.Urgency, problem: String, advice: String) {
-        if isPresent { return (urgency, problem, advice) }
+        _ severity: Finding.Severity, isPresent: Bool, problem: String, advice: String
+    ) -> (Finding.Severity, problem: String, advice: String) {
+        if isPresent { return (severity, problem, advice) }
         return (
             .info, "\(problem) That was before this examination.",
             "\(advice) The server remembers it until a restart, or its /commands/stat_reset."

@@ -94,7 +94,7 @@ package struct LoadQuery: Codable, Sendable {
     }
 }
 
-/// A value of this module as JSON on one line.
+/// A value as JSON on one line.
 package func jsonLine(_ value: some Encodable) -> String {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]

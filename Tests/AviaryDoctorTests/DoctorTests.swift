@@ -75,9 +75,9 @@ struct DoctorTests {
         var facts = Self.healthy
         facts.members[0].now.values?["backup_lag_seconds"] = "500"
         facts.members[0].now.values?["backup_damaged_files"] = "1"
-        #expect(Self.findings(facts).map(\.urgency) == [.soon, .soon])
+        #expect(Self.findings(facts).map(\.severity) == [.soon, .soon])
         facts.members[2].now.values?["backup_lag_seconds"] = "2"
-        #expect(Self.findings(facts).map(\.urgency) == [.info])
+        #expect(Self.findings(facts).map(\.severity) == [.info])
     }
 
     @Test func `a priority is suggested only if the leader is far from a quorum`() {
@@ -95,19 +95,21 @@ struct DoctorTests {
     }
 
     @Test func `down, hung, standalone and leaderless members are reported`() {
-        #expect(Self.checks { $0.members[0].reach = .silent } == ["gone", "no-spare"])
+        #expect(Self.checks { $0.members[0].reach = .silent } == ["unreachable", "no-redundancy"])
         #expect(
             Self.checks { $0.members[0].reach = .refused("nothing listens there") } == [
-                "gone", "no-spare",
+                "unreachable", "no-redundancy",
             ])
         #expect(
-            Self.checks { $0.members[0].now.server["Mode"] = "standalone" }.contains("two-trees"))
+            Self.checks { $0.members[0].now.server["Mode"] = "standalone" }.contains("split-brain"))
         #expect(
             Self.checks {
                 $0.members[0].now.isWithoutQuorum = true
                 $0.members[0].before.isWithoutQuorum = true
             }.contains("no-leader"))
-        #expect(Self.checks { $0.members[1].now.values?["synced_followers"] = "1" } == ["no-spare"])
+        #expect(
+            Self.checks { $0.members[1].now.values?["synced_followers"] = "1" } == ["no-redundancy"]
+        )
     }
 
     @Test func `an election that may have lost writes is reported, even after a later one`() {
@@ -143,11 +145,11 @@ struct DoctorTests {
         facts.members[1].now.server["Zxid"] = leading
         facts.members[2].now.server["Zxid"] = leading
         #expect(facts.view?[ServerID(1)].state == (isInSync ? .inSync : .otherLeader))
-        #expect(!Self.findings(facts).contains { $0.check == "two-trees" })
+        #expect(!Self.findings(facts).contains { $0.check == "split-brain" })
         for index in facts.members.indices {
             facts.members[index].before = facts.members[index].now
         }
-        #expect(Self.findings(facts).contains { $0.check == "two-trees" } == !isInSync)
+        #expect(Self.findings(facts).contains { $0.check == "split-brain" } == !isInSync)
     }
 
     @Test(arguments: [true, false])
@@ -178,7 +180,7 @@ struct DoctorTests {
     @Test func `a removed member that still follows does not count as a spare voter`() {
         #expect(
             Self.checks { $0.members[1].now.values?["synced_non_voting_followers"] = "1" } == [
-                "no-spare"
+                "no-redundancy"
             ])
     }
 
@@ -228,7 +230,7 @@ struct DoctorTests {
     @Test func `full and hung disks are reported`() {
         #expect(
             Self.checks { $0.members[0].now.server["Log"] = "not writable" } == [
-                "no-spare", "stalled-writes",
+                "no-redundancy", "stalled-writes",
             ])
         #expect(Self.checks { $0.doSessionsTimeOut = true } == ["stalled-writes"])
         #expect(Self.checks { $0.members[0].now.disk = (3, 100) } == ["disk-space"])
@@ -256,7 +258,7 @@ struct DoctorTests {
         #expect(facts.view?[ServerID(3)].state == state)
         #expect(facts.view?.spareVoters == spare)
         let diagnosis = Diagnosis(facts, DoctorCheck.all)
-        #expect(diagnosis.findings.contains { $0.check == "gone" } == (state == .down))
+        #expect(diagnosis.findings.contains { $0.check == "unreachable" } == (state == .down))
         #expect(diagnosis.unexamined.count == 1)
     }
 
@@ -445,9 +447,9 @@ struct DoctorTests {
 
     @Test(
         arguments: [(79, 100, nil), (80, 100, .soon), (100, 100, .serious), (100, 0, nil)]
-            as [(Int, Int, Finding.Urgency?)])
+            as [(Int, Int, Finding.Severity?)])
     func `a full tree is reported once, with the member whose limit binds`(
-        used: Int, limit: Int, urgency: Finding.Urgency?
+        used: Int, limit: Int, severity: Finding.Severity?
     ) {
         var facts = Self.healthy
         for index in facts.members.indices {
@@ -456,7 +458,7 @@ struct DoctorTests {
         }
         facts.members[1].now.values?["memory_tree_limit_server_id"] = "3"
         let findings = Self.findings(facts)
-        #expect(findings.map(\.urgency) == urgency.map { [$0] } ?? [])
+        #expect(findings.map(\.severity) == severity.map { [$0] } ?? [])
         #expect(findings.allSatisfy { $0.problem.contains("server 3 (zk3:2181)") })
     }
 
@@ -518,9 +520,9 @@ struct DoctorTests {
             need("slow-start") { facts in
                 for index in facts.members.indices { facts.members[index].now.settings = nil }
             } == "add conf to 4lw.commands.whitelist")
-        #expect(need("no-spare", withoutValues) == nil)
+        #expect(need("no-redundancy", withoutValues) == nil)
         #expect(
-            need("no-spare") {
+            need("no-redundancy") {
                 withoutValues(&$0)
                 $0.members = [$0.members[1]]
             } == "add mntr to 4lw.commands.whitelist")

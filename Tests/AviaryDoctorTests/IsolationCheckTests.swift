@@ -14,7 +14,7 @@ struct IsolationCheckTests {
     }
 
     private static func findings(_ check: String, _ settings: [[String: String]]) -> [Finding] {
-        let diagnosis = Diagnosis(facts(settings), DoctorCheck.all.filter { $0.isNamed(check) })
+        let diagnosis = Diagnosis(facts(settings), DoctorCheck.all.filter { $0.name == check })
         #expect(diagnosis.skipped.isEmpty)
         return diagnosis.findings
     }
@@ -26,8 +26,8 @@ struct IsolationCheckTests {
             uniqueKeysWithValues: zip(keys, member.split(separator: " ").map(String.init)))
     }
 
-    private static func urgencies(_ members: String...) -> [Finding.Urgency] {
-        findings("session-secrets", members.map(secrets)).map(\.urgency)
+    private static func severities(_ members: String...) -> [Finding.Severity] {
+        findings("session-secrets", members.map(secrets)).map(\.severity)
     }
 
     private static func admits(_ newcomer: [String: String], to members: [[String: String]]) -> Bool
@@ -41,14 +41,14 @@ struct IsolationCheckTests {
             "", "accept A", "issue A", "require A", "require A B", "require B A", "require B",
         ]
         for (old, new) in zip(steps, steps.dropFirst()) {
-            #expect(Self.urgencies(new, old, old) == [.remark], "\(new)")
-            #expect(Self.urgencies(old, new, new) == [.remark], "\(new)")
+            #expect(Self.severities(new, old, old) == [.remark], "\(new)")
+            #expect(Self.severities(old, new, new) == [.remark], "\(new)")
             #expect(
-                Self.urgencies(new, new, new)
+                Self.severities(new, new, new)
                     == (["require A", "require B"].contains(new) ? [] : [.remark]),
                 "\(new)")
         }
-        #expect(Self.urgencies("", "", "") == [])
+        #expect(Self.severities("", "", "") == [])
     }
 
     @Test func `a member that has missed a step is named`() {
@@ -66,8 +66,8 @@ struct IsolationCheckTests {
     ])
     func `members that would refuse each other's passwords are serious`(one: String, other: String)
     {
-        #expect(Self.urgencies(one, other, other) == [.serious])
-        #expect(Self.urgencies(other, one, one) == [.serious])
+        #expect(Self.severities(one, other, other) == [.serious])
+        #expect(Self.severities(other, one, one) == [.serious])
     }
 
     /// `bridge` has the keys that the advice describes.
@@ -89,11 +89,11 @@ struct IsolationCheckTests {
             #expect(finding.advice.hasPrefix("Restart only zk\(place + 1):2181,"))
             #expect(finding.advice.contains(advice))
         }
-        #expect(Self.urgencies(bridge, rest, rest) == [.remark])
+        #expect(Self.severities(bridge, rest, rest) == [.remark])
     }
 
     @Test func `members two steps apart are serious although a third fits both`() {
-        #expect(Self.urgencies("issue A", "accept A", "require A") == [.serious])
+        #expect(Self.severities("issue A", "accept A", "require A") == [.serious])
     }
 
     @Test func `a newcomer may be one step from the members, and no more`() {
@@ -133,7 +133,7 @@ struct IsolationCheckTests {
 
     @Test(arguments: [("accept A", "accept B"), ("require A B", "require A C")])
     func `secrets that differ are found a step before they do harm`(one: String, other: String) {
-        #expect(Self.urgencies(one, one, other) == [.soon])
+        #expect(Self.severities(one, one, other) == [.soon])
     }
 
     @Test func `a member that inherits less than another is named, with the paths`() {
@@ -141,10 +141,10 @@ struct IsolationCheckTests {
             Self.findings("acl-inheritance", values.map { $0.map { ["acl.inherit": $0] } ?? [:] })
         }
         #expect(problems("/a,/b", "/a,/b", "/a,/b") == [])
-        #expect(problems("/", nil, "/").map(\.urgency) == [.serious])
+        #expect(problems("/", nil, "/").map(\.severity) == [.serious])
 
         let found = problems("/a,/b", "/a,/b", "/a")
-        #expect(found.map(\.urgency) == [.soon])
+        #expect(found.map(\.severity) == [.soon])
         #expect(found.first?.problem.hasPrefix("zk3:2181 does not inherit ACLs below /b,") == true)
     }
 
@@ -161,14 +161,14 @@ struct IsolationCheckTests {
     }
 
     @Test func `only a member that is known not to enforce quotas is blamed`() {
-        func urgencies(_ values: Bool?...) -> [Finding.Urgency] {
-            Self.findings("quota-enforcement", values.map(Self.quotas)).map(\.urgency)
+        func severities(_ values: Bool?...) -> [Finding.Severity] {
+            Self.findings("quota-enforcement", values.map(Self.quotas)).map(\.severity)
         }
-        #expect(urgencies(true, true, true) == [])
-        #expect(urgencies(false, false, nil) == [])
-        #expect(urgencies(true, true, false) == [.soon])
-        #expect(urgencies(true, false, nil) == [.serious, .remark])
-        #expect(urgencies(true, nil, nil) == [.remark])
+        #expect(severities(true, true, true) == [])
+        #expect(severities(false, false, nil) == [])
+        #expect(severities(true, true, false) == [.soon])
+        #expect(severities(true, false, nil) == [.serious, .remark])
+        #expect(severities(true, nil, nil) == [.remark])
     }
 
     @Test func `a newcomer must enforce quotas as most members that show the key do`() {
@@ -224,7 +224,7 @@ struct IsolationCheckTests {
         func advice(_ third: [String: String]) -> String {
             var facts = Self.facts([inheriting, inheriting, third])
             facts.members[2].now.server["Zookeeper version"] = "3.9.5-aviary-1.1.0"
-            let checks = DoctorCheck.all.filter { $0.isNamed("acl-inheritance") }
+            let checks = DoctorCheck.all.filter { $0.name == "acl-inheritance" }
             return Diagnosis(facts, checks).findings.first?.advice ?? ""
         }
         #expect(advice(Self.applied(0)).contains("aviary config set"))
@@ -232,13 +232,13 @@ struct IsolationCheckTests {
     }
 
     @Test func `a member that ignores the node is reported only while the node has settings`() {
-        func urgencies(_ node: [String: String]) -> [Finding.Urgency] {
+        func severities(_ node: [String: String]) -> [Finding.Severity] {
             let member = Self.applied(9, node: node)
-            return Self.findings("ensemble-settings", [member, member, [:]]).map(\.urgency)
+            return Self.findings("ensemble-settings", [member, member, [:]]).map(\.severity)
         }
-        #expect(urgencies([:]) == [])
-        #expect(urgencies(["acl.inherit": "/"]) == [.soon])
-        #expect(urgencies(["blockedIdentities": "sasl:app"]) == [.serious])
+        #expect(severities([:]) == [])
+        #expect(severities(["acl.inherit": "/"]) == [.soon])
+        #expect(severities(["blockedIdentities": "sasl:app"]) == [.serious])
     }
 
     @Test func `a line that a member skips is reported`() {
@@ -249,7 +249,7 @@ struct IsolationCheckTests {
 
     @Test(arguments: ["open-nodes", "quota-enforcement"])
     func `a check that cannot look is never silent, and is skipped if it was named`(name: String) {
-        let checks = DoctorCheck.all.filter { $0.isNamed(name) }
+        let checks = DoctorCheck.all.filter { $0.name == name }
         for settings in [[:], ["acl.inherit": "/", "enforceQuota": "true"]] {
             let facts = Self.facts([settings])
             #expect(Diagnosis(facts, checks).silentCount == 0)
@@ -260,6 +260,6 @@ struct IsolationCheckTests {
 
     @Test func `a login that may not list open nodes is told so, and nothing is skipped`() {
         let found = Self.findings("open-nodes", [["acl.inherit": "/"]])
-        #expect(found.map(\.urgency) == [.remark])
+        #expect(found.map(\.severity) == [.remark])
     }
 }

@@ -7,16 +7,16 @@ import Testing
 /// The exit status judges the present, and needs no login.
 @Suite(.unit)
 struct PresentStateTests {
-    /// The urgencies for a member that reports `past` in the first sample, and `changes` too in the second.
-    private static func urgencies(
+    /// The severities for a member that reports `past` in the first sample, and `changes` too in the second.
+    private static func severities(
         _ past: [String: String], then changes: [String: String] = [:],
         _ change: (inout MemberFacts) -> Void = { _ in }
-    ) -> [Finding.Urgency] {
+    ) -> [Finding.Severity] {
         var facts = DoctorTests.healthy
         facts.members[1].before.values?.merge(past) { $1 }
         facts.members[1].now.values?.merge(past.merging(changes) { $1 }) { $1 }
         change(&facts.members[1])
-        return Diagnosis(facts, DoctorCheck.all).findings.map(\.urgency)
+        return Diagnosis(facts, DoctorCheck.all).findings.map(\.severity)
     }
 
     @Test(arguments: [
@@ -26,8 +26,8 @@ struct PresentStateTests {
     ])
     func `a maximum is a problem only if it rises during the examination`(key: String, value: Int) {
         let past = [key: "\(value)"]
-        #expect(Self.urgencies(past) == [.info])
-        #expect(Self.urgencies(past, then: [key: "\(value + 1)"]).map(\.isProblem) == [true])
+        #expect(Self.severities(past) == [.info])
+        #expect(Self.severities(past, then: [key: "\(value + 1)"]).map(\.isProblem) == [true])
     }
 
     @Test(arguments: [
@@ -37,8 +37,8 @@ struct PresentStateTests {
     ])
     func `an event that sets no new maximum is a problem too`(maximum: String, count: String) {
         let past = [maximum: "900000", count: "1"]
-        #expect(Self.urgencies(past) == [.info])
-        #expect(Self.urgencies(past, then: [count: "2"]).map(\.isProblem) == [true])
+        #expect(Self.severities(past) == [.info])
+        #expect(Self.severities(past, then: [count: "2"]).map(\.isProblem) == [true])
     }
 
     @Test func `a new pause counts if it is longer than a tick, even after a longer one`() {
@@ -46,32 +46,32 @@ struct PresentStateTests {
             "max_jvm_pause_time_ms": "9000", "cnt_jvm_pause_time_ms": "1",
             "sum_jvm_pause_time_ms": "9000",
         ]
-        func urgencies(pause: Int) -> [Finding.Urgency] {
-            Self.urgencies(
+        func severities(pause: Int) -> [Finding.Severity] {
+            Self.severities(
                 past,
                 then: ["cnt_jvm_pause_time_ms": "2", "sum_jvm_pause_time_ms": "\(9000 + pause)"])
         }
-        #expect(urgencies(pause: 2000) == [.info])
-        #expect(urgencies(pause: 2001) == [.soon])
+        #expect(severities(pause: 2000) == [.info])
+        #expect(severities(pause: 2001) == [.soon])
     }
 
     @Test func `a member that missed the first sample may just have been paused`() {
-        let found = Self.urgencies(["max_jvm_pause_time_ms": "9000"]) { $0.before.values = nil }
+        let found = Self.severities(["max_jvm_pause_time_ms": "9000"]) { $0.before.values = nil }
         #expect(found == [.soon])
     }
 
     @Test func `a past stall of the disk counts only while no fsync ends despite writes`() {
         let past = ["max_fsynctime": "30000", "avg_fsynctime": "62", "sum_fsynctime": "31000"]
-        #expect(Self.urgencies(past) == [.info])
-        #expect(Self.urgencies(past, then: ["cnt_fsynctime": "501"]) == [.info])
-        #expect(Self.urgencies(past) { $0.now.server["Zxid"] = "0x500000102" } == [.soon])
+        #expect(Self.severities(past) == [.info])
+        #expect(Self.severities(past, then: ["cnt_fsynctime": "501"]) == [.info])
+        #expect(Self.severities(past) { $0.now.server["Zxid"] = "0x500000102" } == [.soon])
     }
 
     @Test func `uneven connections are no problem, and the advice evens them out`() {
         var facts = DoctorTests.healthy
         facts.members[0].now.server["Connections"] = "114"
         let findings = Diagnosis(facts, DoctorCheck.all).findings
-        #expect(findings.map(\.urgency) == [.info])
+        #expect(findings.map(\.severity) == [.info])
         #expect(findings.first?.advice.contains("aviary shed --percentage 65") == true)
     }
 

@@ -13,7 +13,7 @@ struct ReleaseDifferenceTests {
     {
         var facts = DoctorTests.healthy
         change(&facts.members)
-        return Diagnosis(facts, DoctorCheck.all.filter { $0.isNamed(check) })
+        return Diagnosis(facts, DoctorCheck.all.filter { $0.name == check })
     }
 
     @Test func `a release that reports none of its own values changes no exit status`() {
@@ -22,7 +22,7 @@ struct ReleaseDifferenceTests {
         let diagnosis = Diagnosis(facts, DoctorCheck.all)
         #expect(diagnosis.skipped.isEmpty)
         #expect(diagnosis.unexamined == [])
-        #expect(Set(diagnosis.findings.map(\.urgency)) == [.remark])
+        #expect(Set(diagnosis.findings.map(\.severity)) == [.remark])
     }
 
     @Test(arguments: [
@@ -39,7 +39,7 @@ struct ReleaseDifferenceTests {
             members[1].now.values?[key] = "1"
             members[2].now.values?[key] = "0"
         }
-        #expect(diagnosis.findings.map(\.urgency.isProblem) == [true, false])
+        #expect(diagnosis.findings.map(\.severity.isProblem) == [true, false])
         #expect(diagnosis.findings.first?.problem.contains("zk2:2181") == true)
         #expect(diagnosis.findings.last?.problem.hasSuffix("Aviary on zk1:2181.") == true)
         #expect(diagnosis.skipped.isEmpty)
@@ -52,18 +52,18 @@ struct ReleaseDifferenceTests {
     }
 
     @Test func `sizes are judged by a raised jute.maxbuffer, and otherwise by the default`() {
-        func urgencies(size: Int, limit: Int?) -> [Finding.Urgency] {
+        func severities(size: Int, limit: Int?) -> [Finding.Severity] {
             ["large-answers", "large-requests"].flatMap { check in
                 Self.diagnosis(check) { members in
                     members[1].now.values?["max_client_response_size"] = "\(size)"
                     members[1].now.values?["max_proposal_size"] = "\(size)"
                     members[1].now.values?["jute_maxbuffer_bytes"] = limit.map { "\($0)" }
-                }.findings.map(\.urgency)
+                }.findings.map(\.severity)
             }
         }
-        #expect(urgencies(size: 3_200_000, limit: 4_000_000) == [.remark])
-        #expect(urgencies(size: 3_200_001, limit: 4_000_000) == [.soon, .soon])
-        #expect(urgencies(size: 900_000, limit: nil) == [.soon, .soon])
-        #expect(urgencies(size: 90_000, limit: 100_000) == [])
+        #expect(severities(size: 3_200_000, limit: 4_000_000) == [.remark])
+        #expect(severities(size: 3_200_001, limit: 4_000_000) == [.soon, .soon])
+        #expect(severities(size: 900_000, limit: nil) == [.soon, .soon])
+        #expect(severities(size: 90_000, limit: 100_000) == [])
     }
 }

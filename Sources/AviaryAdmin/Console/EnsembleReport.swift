@@ -66,10 +66,7 @@ struct EnsembleReport: Sendable {
         if let learner {
             fields.append(("lag", .integer(max(0, zxid.rawValue - learner.acknowledged.rawValue))))
         }
-        if own == leader {
-            let isInSync = AdminJSON.bool(member.id == own || learner != nil)
-            fields += [("inStep", isInSync), ("inSync", isInSync)]
-        }
+        if own == leader { fields.append(("inSync", .bool(member.id == own || learner != nil))) }
         return .object(fields)
     }
 
@@ -78,9 +75,8 @@ struct EnsembleReport: Sendable {
         let skipped = diagnosis.skipped.flatMap(\.checks)
         let findings = diagnosis.findings.map {
             AdminJSON.object([
-                ("urgency", .string($0.urgency.name)), ("check", .string($0.check)),
+                ("severity", .string($0.severity.name)), ("check", .string($0.check)),
                 ("problem", .string($0.problem.asSentence)), ("advice", .string($0.advice)),
-                ("severity", .string($0.urgency.name)),
             ])
         }
         return .object([

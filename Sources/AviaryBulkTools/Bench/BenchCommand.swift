@@ -116,7 +116,7 @@ struct BenchCommand: AsyncParsableCommand {
         }
         let output = Output()
         if json {
-            output.json { result.write(to: &$0) }
+            output.json(result.json)
         } else {
             result.write(to: output)
         }

@@ -82,64 +82,44 @@ extension BenchResult {
 
     // MARK: JSON
 
-    func write(to json: inout JSONWriter) {
+    var json: JSONObject {
         let all = totals.all
-        json.beginObject()
-        json.add("workload", plan.workload.rawValue)
-        json.add("servers", plan.shownServers)
-        json.add("connections", plan.connections)
-        json.add("depth", plan.depth)
-        json.add("nodes", plan.nodes)
-        json.add("dataLength", plan.size)
-        json.add("readPercent", plan.readPercent)
-        json.add("operationsOfMulti", plan.operations)
-        if let rate = plan.rate { json.add("rate", rate) } else { json.addNull("rate") }
-        json.add("milliseconds", nanoseconds / 1_000_000)
-        json.add("warmUpMilliseconds", plan.warmUpNanoseconds / 1_000_000)
-        json.add("isInterrupted", isInterrupted)
-        json.add("completed", totals.completed)
-        json.add("throughput", Int(throughput.rounded()))
-        json.add("missed", totals.missed.totalCount)
-        json.add("errors", totals.errorCount)
-        json.beginObject("errorsByReason")
-        for (reason, count) in totals.errors.sorted(by: { $0.key < $1.key }) {
-            json.add(name: reason, count)
+        let kinds = zip(plan.workload.kinds, totals.latencies).map {
+            kind, latencies -> JSONObject in
+            [
+                "kind": kind.rawValue, "measured": latencies.totalCount,
+                "latencyMicroseconds": BenchLatency(latencies).microseconds,
+            ]
         }
-        json.endObject()
-        json.add("measured", all.totalCount)
-        json.add(microseconds: BenchLatency(all))
-        json.beginArray("kinds")
-        for (kind, latencies) in zip(plan.workload.kinds, totals.latencies) {
-            json.beginObject()
-            json.add("kind", kind.rawValue)
-            json.add("measured", latencies.totalCount)
-            json.add(microseconds: BenchLatency(latencies))
-            json.endObject()
+        return [
+            "workload": plan.workload.rawValue, "servers": plan.shownServers,
+            "connections": plan.connections, "depth": plan.depth, "nodes": plan.nodes,
+            "dataLength": plan.size, "readPercent": plan.readPercent,
+            "operationsOfMulti": plan.operations, "rate": plan.rate ?? JSONObject.null,
+            "milliseconds": nanoseconds / 1_000_000,
+            "warmUpMilliseconds": plan.warmUpNanoseconds / 1_000_000,
+            "isInterrupted": isInterrupted, "completed": totals.completed,
+            "throughput": Int(throughput.rounded()), "missed": totals.missed.totalCount,
+            "errors": totals.errorCount, "errorsByReason": totals.errors,
+            "measured": all.totalCount, "latencyMicroseconds": BenchLatency(all).microseconds,
+            "kinds": kinds, "intervals": intervalsJSON,
+        ]
+    }
+
+    private var intervalsJSON: [JSONObject] {
+        intervals.map {
+            [
+                "milliseconds": $0.milliseconds, "completed": $0.count,
+                "throughput": Int($0.throughput.rounded()),
+                "latencyMicroseconds": $0.latency.microseconds,
+            ]
         }
-        json.endArray()
-        json.beginArray("intervals")
-        for interval in intervals {
-            json.beginObject()
-            json.add("milliseconds", interval.milliseconds)
-            json.add("completed", interval.count)
-            json.add("throughput", Int(interval.throughput.rounded()))
-            json.add(microseconds: interval.latency)
-            json.endObject()
-        }
-        json.endArray()
-        json.endObject()
     }
 }
 
-extension JSONWriter {
-    fileprivate mutating func add(microseconds latency: BenchLatency) {
-        beginObject("latencyMicroseconds")
-        add("p50", latency.p50 / 1000)
-        add("p95", latency.p95 / 1000)
-        add("p99", latency.p99 / 1000)
-        add("p999", latency.p999 / 1000)
-        add("max", latency.max / 1000)
-        add("mean", latency.mean / 1000)
-        endObject()
+extension BenchLatency {
+    fileprivate var microseconds: some Encodable {
+        ["p50": p50, "p95": p95, "p99": p99, "p999": p999, "max": max, "mean": mean]
+            .mapValues { $0 / 1000 }
     }
 }

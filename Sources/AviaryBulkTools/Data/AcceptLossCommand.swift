@@ -4,7 +4,6 @@ import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
 import AviarySystem
-import AviaryText
 import AviaryWire
 import Zab
 
@@ -138,15 +137,10 @@ struct AcceptLossCommand: AsyncParsableCommand {
         let (voters, last) = (startup.membership.committed.voters, startup.recovered.lastZxid)
         let undo = "delete \(file) before the start"
         if json {
-            return output.json { json in
-                json.beginObject()
-                json.add("changed", !dryRun)
-                json.add("lost", ids)
-                json.add("voters", voters)
-                json.add("lastZxid", last)
-                json.add("undo", undo)
-                json.endObject()
-            }
+            return output.json([
+                "changed": !dryRun, "lost": ids, "voters": voters, "lastZxid": "\(last)",
+                "undo": undo,
+            ])
         }
         output.line(
             output.good("the next election \(dryRun ? "would" : "will") not wait for \(ids.listed)")

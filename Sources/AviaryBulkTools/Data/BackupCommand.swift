@@ -172,7 +172,7 @@ struct BackupCommand: AsyncParsableCommand {
         result.freshness?.warn()
         for warning in result.warnings { writeToStandardError("aviary: warning: \(warning)\n") }
         let output = Output()
-        if json { output.json { write(result, &$0) } } else { report(result, output) }
+        if json { output.json(json(of: result)) } else { report(result, output) }
         try output.finish()
 
         // The copy may be all that is left one day, but a job must not delete older backups for it.
@@ -315,31 +315,16 @@ struct BackupCommand: AsyncParsableCommand {
         for note in result.notes { output.line("  note       \(note)") }
     }
 
-    private func write(_ result: Result, _ json: inout JSONWriter) {
-        json.beginObject()
-        json.add("out", out)
-        write("snapshots", result.snapshots, &json)
-        write("logs", result.logs, &json)
-        json.add("epochs", result.epochs)
-        json.add("lastZxid", result.tree.zxid)
-        json.add(TreeSummary(result.tree))
-        json.add("sessions", result.tree.sessions.count)
-        json.add("digest", hexadecimal: result.tree.digest)
-        result.freshness?.write(to: &json)
-        json.add("notes", result.notes)
-        json.endObject()
-    }
-
-    private func write(
-        _ key: StaticString, _ files: [(name: String, byteCount: Int)], _ json: inout JSONWriter
-    ) {
-        json.beginArray(key)
-        for file in files {
-            json.beginObject()
-            json.add("name", file.name)
-            json.add("bytes", file.byteCount)
-            json.endObject()
+    private func json(of result: Result) -> JSONObject {
+        func files(_ list: [(name: String, byteCount: Int)]) -> [JSONObject] {
+            list.map { ["name": $0.name, "bytes": $0.byteCount] }
         }
-        json.endArray()
+
+        let fields: JSONObject = [
+            "out": out, "snapshots": files(result.snapshots), "logs": files(result.logs),
+            "epochs": result.epochs, "lastZxid": "\(result.tree.zxid)", "notes": result.notes,
+        ]
+        return fields.adding(
+            TreeSummary(result.tree).json(of: result.tree), result.freshness?.json())
     }
 }

@@ -100,13 +100,9 @@ struct BackupFreshness {
             + (time.map { "; the last transaction is of \($0.text)" } ?? "")
     }
 
-    func write(to json: inout JSONWriter, withTime: Bool = true) {
-        if state == .unknown {
-            json.addNull("inSync")
-        } else {
-            json.add("inSync", state == .inSync)
-        }
-        if withTime, let time { json.add("lastTime", time.text) }
+    func json(withTime: Bool = true) -> JSONObject {
+        let isInSync: Bool? = state == .unknown ? nil : state == .inSync
+        return ["inSync": isInSync ?? JSONObject.null, "lastTime": withTime ? time?.text : nil]
     }
 
     /// Warns on standard error if the backup may lack writes from before it was taken.

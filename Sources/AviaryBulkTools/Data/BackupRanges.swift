@@ -55,18 +55,17 @@ struct BackupRanges {
         }
     }
 
-    func write(to json: inout JSONWriter) {
-        json.beginArray("restorable")
-        for (source, times) in histories {
-            for range in times.ranges {
-                json.beginObject()
-                json.add("directory", source.name)
-                json.add("from", Timestamp(milliseconds: range.lowerBound).text)
-                json.add("to", Timestamp(milliseconds: range.upperBound).text)
-                json.endObject()
+    var json: JSONObject {
+        let restorable: [JSONObject] = histories.flatMap { source, times in
+            times.ranges.map { range -> JSONObject in
+                [
+                    "directory": source.name,
+                    "from": Timestamp(milliseconds: range.lowerBound).text,
+                    "to": Timestamp(milliseconds: range.upperBound).text,
+                ]
             }
         }
-        json.endArray()
-        json.add("damage", histories.flatMap { Self.damage($0.source, $0.times) })
+        let damage: [String] = histories.flatMap { Self.damage($0.source, $0.times) }
+        return ["restorable": restorable, "damage": damage]
     }
 }

@@ -89,7 +89,11 @@ struct VerifyDataCommand: ParsableCommand {
                 output.flush()
                 throw ToolExit.because(error)
             }
-            output.json { refuse(error, ranges, &$0) }
+            let refusal: JSONObject = [
+                "starts": false, "directory": dataDir, "message": error.message,
+                "file": error.file, "offset": error.offset,
+            ]
+            output.json(refusal.adding(ranges?.json))
             try output.finish()
             throw ToolExit.found
         }
@@ -149,15 +153,15 @@ struct VerifyDataCommand: ParsableCommand {
         let summary = TreeSummary(snapshot)
         let notes = recovery.notes + notes
         if json {
-            output.json { json in
-                json.beginObject()
-                json.add("starts", true)
-                write(recovery, snapshot, summary, notes, &json)
-                freshness?.write(to: &json)
-                ranges?.write(to: &json)
-                if let members { json.add("members", members) }
-                json.endObject()
+            let logs: [JSONObject] = recovery.logs.map {
+                ["name": $0.name, "transactions": $0.count]
             }
+            let fields: JSONObject = [
+                "starts": true, "directory": dataDir, "logs": logs,
+                "snapshot": recovery.start?.name ?? JSONObject.null, "lastZxid": "\(snapshot.zxid)",
+                "repairs": recovery.repairs.map(\.order), "notes": notes, "members": members,
+            ]
+            output.json(fields.adding(summary.json(of: snapshot), freshness?.json(), ranges?.json))
             return
         }
         output.line(output.good("a server would start on \(dataDir)"))
@@ -176,51 +180,15 @@ struct VerifyDataCommand: ParsableCommand {
         for repair in recovery.repairs { output.line("  first      \(repair.order)") }
         for note in notes { output.line("  note       \(note)") }
     }
-
-    private func write(
-        _ recovery: Recovery, _ snapshot: TreeSnapshot, _ summary: TreeSummary, _ notes: [String],
-        _ json: inout JSONWriter
-    ) {
-        json.add("directory", dataDir)
-        if let start = recovery.start {
-            json.add("snapshot", start.name)
-        } else {
-            json.addNull("snapshot")
-        }
-        json.beginArray("logs")
-        for log in recovery.logs {
-            json.beginObject()
-            json.add("name", log.name)
-            json.add("transactions", log.count)
-            json.endObject()
-        }
-        json.endArray()
-        json.add("lastZxid", snapshot.zxid)
-        json.add(summary)
-        json.add("sessions", snapshot.sessions.count)
-        json.add("digest", hexadecimal: snapshot.digest)
-        json.add("repairs", recovery.repairs.map(\.order))
-        json.add("notes", notes)
-    }
-
-    private func refuse(_ error: StorageError, _ ranges: BackupRanges?, _ json: inout JSONWriter) {
-        json.beginObject()
-        json.add("starts", false)
-        json.add("directory", dataDir)
-        json.add("message", error.message)
-        if let file = error.file { json.add("file", file) }
-        if let offset = error.offset { json.add("offset", offset) }
-        ranges?.write(to: &json)
-        json.endObject()
-    }
 }
 
-extension JSONWriter {
-    mutating func add(_ summary: TreeSummary) {
-        add("nodes", summary.nodes)
-        add("ephemerals", summary.ephemerals)
-        add("containers", summary.containers)
-        add("ttls", summary.expiring)
-        add("dataBytes", summary.dataBytes)
+extension TreeSummary {
+    /// The fields that describe `tree`, of which this is the summary.
+    func json(of tree: TreeSnapshot) -> JSONObject {
+        [
+            "nodes": nodes, "ephemerals": ephemerals, "containers": containers, "ttls": expiring,
+            "dataBytes": dataBytes, "sessions": tree.sessions.count,
+            "digest": "0x\(String(tree.digest, radix: 16))",
+        ]
     }
 }

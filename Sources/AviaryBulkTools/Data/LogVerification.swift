@@ -20,7 +20,7 @@ struct LogVerification {
             transactions += check.count
             logs += 1
             if isJSON {
-                output.json { write(check, directory, to: &$0) }
+                output.json(json(of: check, directory))
             } else {
                 print(check, directory)
             }
@@ -54,29 +54,21 @@ struct LogVerification {
         }
     }
 
-    private func write(_ check: LogCheck, _ directory: String, to json: inout JSONWriter) {
-        json.beginObject()
-        json.add("directory", directory)
-        json.add("file", check.file)
-        json.add("size", check.size)
-        json.add("contentEnd", check.contentEnd)
-        json.add("transactions", check.count)
-        if let first = check.first, let last = check.last {
-            json.add("firstZxid", first.zxid)
-            json.add("lastZxid", last.zxid)
-            json.add("firstTime", Timestamp(milliseconds: first.time).text)
-            json.add("lastTime", Timestamp(milliseconds: last.time).text)
+    private func json(of check: LogCheck, _ directory: String) -> JSONObject {
+        let findings: [JSONObject] = check.findings.map {
+            [
+                "kind": $0.kind.rawValue, "offset": $0.offset, "message": $0.message,
+                "consequence": $0.consequence,
+            ]
         }
-        json.beginArray("findings")
-        for finding in check.findings {
-            json.beginObject()
-            json.add("kind", finding.kind.rawValue)
-            json.add("offset", finding.offset)
-            json.add("message", finding.message)
-            json.add("consequence", finding.consequence)
-            json.endObject()
-        }
-        json.endArray()
-        json.endObject()
+        let fields: JSONObject = [
+            "directory": directory, "file": check.file, "size": check.size,
+            "contentEnd": check.contentEnd, "transactions": check.count, "findings": findings,
+        ]
+        guard let first = check.first, let last = check.last else { return fields }
+        return fields.adding([
+            "firstZxid": "\(first.zxid)", "firstTime": Timestamp(milliseconds: first.time).text,
+            "lastZxid": "\(last.zxid)", "lastTime": Timestamp(milliseconds: last.time).text,
+        ])
     }
 }

@@ -75,7 +75,7 @@ struct RecoverQuorumCommand: AsyncParsableCommand {
             let printer = LogPrinter(output: output, isJSON: json, withData: false)
             for record in recovery.salvaged?.salvage.discarded ?? [] { printer.print(record) }
             if json {
-                output.json { write(recovery, &$0) }
+                output.json(json(of: recovery))
             } else {
                 report(recovery, removing: ids, output)
             }
@@ -144,30 +144,20 @@ struct RecoverQuorumCommand: AsyncParsableCommand {
         if !dryRun { output.line("  undo       \(salvaged.undo)") }
     }
 
-    private func write(_ salvaged: SurvivorSalvage.Report, _ json: inout JSONWriter) {
+    private func json(of salvaged: SurvivorSalvage.Report) -> JSONObject {
         let salvage = salvaged.salvage
-        json.beginObject("salvage")
-        json.add("cause", salvaged.cause)
-        if let name = salvage.snapshot {
-            json.add("snapshot", name)
-        } else {
-            json.addNull("snapshot")
-        }
-        json.add("committed", salvage.committed)
-        json.add("discarded", salvage.discarded.count)
-        json.add(salvage.corruptions)
-        json.add("undo", salvaged.undo)
-        json.endObject()
+        return [
+            "cause": salvaged.cause, "snapshot": salvage.snapshot ?? JSONObject.null,
+            "committed": "\(salvage.committed)", "discarded": salvage.discarded.count,
+            "corruptions": salvage.corruptions, "undo": salvaged.undo,
+        ]
     }
 
-    private func write(_ recovery: borrowing QuorumRecovery, _ json: inout JSONWriter) {
-        json.beginObject()
-        json.add("changed", !dryRun && recovery.isNeeded)
-        json.add("voter", recovery.survivor.id.rawValue)
-        json.add("removed", recovery.others.map(\.id))
-        json.add("lastZxid", recovery.lastZxid)
-        json.add("settings", recovery.missingSettings)
-        if let salvaged = recovery.salvaged { write(salvaged, &json) }
-        json.endObject()
+    private func json(of recovery: borrowing QuorumRecovery) -> JSONObject {
+        [
+            "changed": !dryRun && recovery.isNeeded, "voter": recovery.survivor.id,
+            "removed": recovery.others.map(\.id), "lastZxid": "\(recovery.lastZxid)",
+            "settings": recovery.missingSettings, "salvage": recovery.salvaged.map { json(of: $0) },
+        ]
     }
 }

@@ -61,7 +61,7 @@ struct RepairCommand: ParsableCommand {
         let output = Output()
         do throws(StorageError) {
             let result = try repair(output)
-            if json { output.json { write(result, &$0) } } else { report(result, output) }
+            if json { output.json(json(of: result)) } else { report(result, output) }
         } catch {
             output.flush()
             throw ToolExit.because(error)
@@ -176,29 +176,12 @@ struct RepairCommand: ParsableCommand {
         if !dryRun { output.line("  undo       \(result.undo)") }
     }
 
-    private func write(_ result: Result?, _ json: inout JSONWriter) {
-        json.beginObject()
-        defer { json.endObject() }
-        json.add("needed", result != nil)
-        json.add("repaired", result != nil && !dryRun)
-        guard let result else { return }
-        json.add("lastZxid", result.last)
-        json.add("discarded", result.salvage.discardedCount)
-        json.add(result.salvage.corruptions)
-        json.add("epoch", result.epoch)
-        json.add("undo", result.undo)
-    }
-}
-
-extension JSONWriter {
-    mutating func add(_ corruptions: [LogSalvage.Corruption]) {
-        beginArray("corruptions")
-        for corruption in corruptions {
-            beginObject()
-            add("file", corruption.file)
-            add("offset", corruption.offset)
-            endObject()
-        }
-        endArray()
+    private func json(of result: Result?) -> JSONObject {
+        guard let result else { return ["needed": false, "repaired": false] }
+        return [
+            "needed": true, "repaired": !dryRun, "lastZxid": "\(result.last)",
+            "discarded": result.salvage.discardedCount, "corruptions": result.salvage.corruptions,
+            "epoch": result.epoch, "undo": result.undo,
+        ]
     }
 }

@@ -241,10 +241,7 @@ struct RestoreCommand: ParsableCommand {
 
     private func report(_ result: Result, _ output: Output) {
         let restoration = result.restoration
-        if json {
-            output.json { write(result, &$0) }
-            return
-        }
+        if json { return output.json(json(of: result)) }
         let verb = dryRun ? "would hold" : "holds"
         let what = subtree.map { "\($0.path.shown) as of" } ?? "everything up to"
         output.line(output.good("\(newDir) \(verb) \(what) \(result.last)"))
@@ -278,32 +275,20 @@ struct RestoreCommand: ParsableCommand {
         output.line("  then       \(Self.advice)")
     }
 
-    private func write(_ result: Result, _ json: inout JSONWriter) {
+    private func json(of result: Result) -> JSONObject {
         let restoration = result.restoration
-        json.beginObject()
-        json.add("directory", newDir)
-        json.add("written", !dryRun)
-        if let start = restoration.recovery.start { json.add("snapshot", start.name) }
-        json.add("replayed", restoration.recovery.replayed)
-        json.add("lastZxid", result.last)
-        if let time = result.time { json.add("lastTime", time.text) }
-        if let toTime = point.toTime {
-            json.add("toTime", toTime.time.text)
-            json.add("exact", result.isExact)
-        }
-        if let epoch = result.epoch { json.add("epoch", epoch) } else { json.addNull("epoch") }
-        json.add(result.summary)
-        json.add("sessions", result.snapshot.sessions.count)
-        json.add("digest", hexadecimal: result.snapshot.digest)
-        json.add("droppedSessions", restoration.droppedSessions)
-        json.add("droppedEphemerals", restoration.droppedEphemerals)
-        json.add("epochs", result.epochFiles)
-        result.freshness?.write(to: &json, withTime: false)
-        json.add("settings", result.settingLines)
-        json.add("notes", result.notes)
-        json.add("advice", Self.advice)
-        if let members = result.members.members { json.add("members", members.ids) }
-        json.endObject()
+        let fields: JSONObject = [
+            "directory": newDir, "written": !dryRun, "snapshot": restoration.recovery.start?.name,
+            "replayed": restoration.recovery.replayed, "lastZxid": "\(result.last)",
+            "lastTime": result.time?.text, "toTime": point.toTime?.time.text,
+            "exact": point.toTime == nil ? nil : result.isExact,
+            "epoch": result.epoch ?? JSONObject.null, "epochs": result.epochFiles,
+            "droppedSessions": restoration.droppedSessions,
+            "droppedEphemerals": restoration.droppedEphemerals, "settings": result.settingLines,
+            "notes": result.notes, "advice": Self.advice, "members": result.members.members?.ids,
+        ]
+        return fields.adding(
+            result.summary.json(of: result.snapshot), result.freshness?.json(withTime: false))
     }
 }
 

@@ -7,7 +7,7 @@ import AviaryWire
 
 /// Moves a server's data aside: each `version-2` is renamed, and replaced by an empty directory.
 struct SetAside {
-    struct Move: Hashable {
+    struct Move: Hashable, Encodable {
         let from: String
         let to: String
     }

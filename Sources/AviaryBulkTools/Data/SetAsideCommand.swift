@@ -75,8 +75,11 @@ struct SetAsideCommand: ParsableCommand {
     private func report(_ aside: SetAside, in dataDir: String, _ output: Output) {
         let undo = aside.undo
         if json {
-            output.json { write(aside, undo, &$0) }
-            return
+            return output.json([
+                "directory": self.dataDir, "moved": !dryRun && !aside.moves.isEmpty,
+                "lastZxid": "\(aside.lastZxid)", "moves": aside.moves, "undo": undo,
+                "members": aside.members?.committed.ids,
+            ])
         }
         if aside.moves.isEmpty {
             output.line("\(dataDir) holds no data: a server would start empty there")
@@ -93,23 +96,5 @@ struct SetAsideCommand: ParsableCommand {
         if dryRun { return }
         output.line("  undo       \(undo)")
         output.line(output.good("set aside the data in \(dataDir); nothing was deleted"))
-    }
-
-    private func write(_ aside: SetAside, _ undo: String, _ json: inout JSONWriter) {
-        json.beginObject()
-        json.add("directory", dataDir)
-        json.add("moved", !dryRun && !aside.moves.isEmpty)
-        json.add("lastZxid", aside.lastZxid)
-        json.beginArray("moves")
-        for move in aside.moves {
-            json.beginObject()
-            json.add("from", move.from)
-            json.add("to", move.to)
-            json.endObject()
-        }
-        json.endArray()
-        json.add("undo", undo)
-        if let members = aside.members { json.add("members", members.committed.ids) }
-        json.endObject()
     }
 }

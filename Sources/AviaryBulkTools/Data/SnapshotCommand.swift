@@ -209,7 +209,7 @@ struct SnapshotVerdict {
 
     func print(_ output: Output, isJSON: Bool) {
         if isJSON {
-            output.json { write(to: &$0) }
+            output.json(json)
         } else if let damage {
             output.line("\(output.bold("\(directory)/\(name)"))  \(output.bad("damaged"))")
             output.line("  \(damage.message)")
@@ -224,32 +224,26 @@ struct SnapshotVerdict {
         }
     }
 
-    private func write(to json: inout JSONWriter) {
-        json.beginObject()
-        json.add("directory", directory)
-        json.add("file", name)
+    private var json: JSONObject {
+        let file: JSONObject = ["directory": directory, "file": name]
         if let damage {
-            json.add("verdict", "damaged")
-            json.add("message", damage.message)
-            if let offset = damage.offset { json.add("offset", offset) }
-        } else {
-            json.add("verdict", isFine ? "whole" : "digest differs")
-            json.add("zxid", zxid)
-            json.add("nodes", nodes)
-            json.add("sessions", sessions)
-            json.add("digest", hexadecimal: digest)
-            switch digestVerdict {
-            case .matches: json.add("digestVerdict", "matches")
-            case .differs(let expected):
-                json.add("digestVerdict", "differs")
-                json.add("expectedDigest", hexadecimal: expected)
-            case .fuzzy(let zxid):
-                json.add("digestVerdict", "fuzzy")
-                json.add("fuzzyUntil", zxid)
-            case .absent: json.add("digestVerdict", "absent")
-            }
-            json.add("notes", notes)
+            return file.adding([
+                "verdict": "damaged", "message": damage.message, "offset": damage.offset,
+            ])
         }
-        json.endObject()
+
+        let verdict: JSONObject =
+            switch digestVerdict {
+            case .matches: ["digestVerdict": "matches"]
+            case .differs(let expected):
+                ["digestVerdict": "differs", "expectedDigest": "0x\(String(expected, radix: 16))"]
+            case .fuzzy(let zxid): ["digestVerdict": "fuzzy", "fuzzyUntil": "\(zxid)"]
+            case .absent: ["digestVerdict": "absent"]
+            }
+        let tree: JSONObject = [
+            "verdict": isFine ? "whole" : "digest differs", "zxid": "\(zxid)", "nodes": nodes,
+            "sessions": sessions, "digest": "0x\(String(digest, radix: 16))", "notes": notes,
+        ]
+        return file.adding(tree, verdict)
     }
 }

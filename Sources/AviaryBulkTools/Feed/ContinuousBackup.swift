@@ -304,13 +304,7 @@ final class ContinuousBackup: FeedConsumer {
         let (output, time) = (Output(), Timestamp(milliseconds: Clock.wallMilliseconds).text)
         defer { output.flush() }
         guard isJSON else { return output.line("\(time)  \(text)") }
-        output.json { json in
-            json.beginObject()
-            json.add("time", time)
-            json.add("event", event)
-            json.add("message", text)
-            json.endObject()
-        }
+        output.json(["time": time, "event": event, "message": text])
     }
 }
 

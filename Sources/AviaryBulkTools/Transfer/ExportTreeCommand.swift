@@ -54,12 +54,7 @@ struct ExportTreeCommand: AsyncParsableCommand {
         }
         let output = Output()
         if json {
-            output.json { json in
-                json.beginObject()
-                json.add("nodes", counts.nodes)
-                json.add("droppedEphemerals", counts.ephemerals)
-                json.endObject()
-            }
+            output.json(["nodes": counts.nodes, "droppedEphemerals": counts.ephemerals])
         } else {
             output.line("Exported \(Words.count(counts.nodes, "node")) to \(file)")
         }

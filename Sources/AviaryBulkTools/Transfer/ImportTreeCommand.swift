@@ -144,14 +144,10 @@ struct ImportTreeCommand: ParsableCommand {
     private func report(_ count: Int, epoch: Int64, digest: UInt64, largest: Int, to output: Output)
     {
         if json {
-            return output.json { json in
-                json.beginObject()
-                json.add("nodes", count)
-                json.add("epoch", epoch)
-                json.add("digest", hexadecimal: digest)
-                json.add("largestValueBytes", largest)
-                json.endObject()
-            }
+            return output.json([
+                "nodes": count, "epoch": epoch, "digest": "0x\(String(digest, radix: 16))",
+                "largestValueBytes": largest,
+            ])
         }
         output.line(
             output.good(

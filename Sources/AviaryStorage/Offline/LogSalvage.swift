@@ -4,7 +4,7 @@ import AviaryWire
 /// Recovers as much as possible from corrupt logs: all transactions up to the first missing one.
 package struct LogSalvage: Sendable {
     /// Bytes of a log that hold no readable transaction.
-    package struct Corruption: Hashable, Sendable {
+    package struct Corruption: Hashable, Encodable, Sendable {
         package let file: String
         package let offset: Int
     }

@@ -122,26 +122,14 @@ struct CertificateReport {
 
     // MARK: Output
 
-    func write(to writer: inout JSONWriter) {
-        writer.beginObject()
-        writer.add("ok", isRight)
-        writer.beginArray("sections")
-        for section in sections {
-            writer.beginObject()
-            writer.add("name", section.title)
-            writer.beginArray("findings")
-            for line in section.lines {
-                writer.beginObject()
-                writer.add("side", line.side)
-                writer.add("weight", line.finding.weight.word)
-                writer.add("text", line.finding.text)
-                writer.endObject()
+    var json: JSONObject {
+        let sections = sections.map { section -> JSONObject in
+            let findings = section.lines.map {
+                ["side": $0.side, "weight": $0.finding.weight.word, "text": $0.finding.text]
             }
-            writer.endArray()
-            writer.endObject()
+            return ["name": section.title, "findings": findings]
         }
-        writer.endArray()
-        writer.endObject()
+        return ["ok": isRight, "sections": sections]
     }
 
     func print(to output: Output) {

@@ -90,7 +90,7 @@ struct CheckCertificatesCommand: AsyncParsableCommand {
             throw ToolExit.unusable(error.description)
         }
         let output = Output()
-        if json { output.json { report.write(to: &$0) } } else { report.print(to: output) }
+        if json { output.json(report.json) } else { report.print(to: output) }
         try output.finish()
         if !report.isRight { throw ToolExit.found }
     }

@@ -170,7 +170,7 @@ package struct InitCommand: AsyncParsableCommand {
         }
         try SecuredEnsemble.runCommand { output in
             let report = try make()
-            if json { output.json { report.write(to: &$0) } } else { report.print(to: output) }
+            if json { output.json(report.json) } else { report.print(to: output) }
         }
     }
 

@@ -30,34 +30,25 @@ struct InitReport {
 
     private var root: String { Words.forShell(ensemble.path) }
 
-    func write(to writer: inout JSONWriter) {
-        writer.beginObject()
-        writer.add("directory", ensemble.path)
-        writer.add("kind", kind.rawValue)
-        writer.add("connect", connect)
-        writer.beginArray("servers")
-        for server in servers {
-            writer.beginObject()
-            if kind != .moreCertificates { writer.add("id", server.id) }
-            writer.add("host", server.host)
-            writer.add("folder", "\(ensemble.path)/\(server.folder)")
-            writer.endObject()
+    var json: JSONObject {
+        let servers: [JSONObject] = servers.map {
+            [
+                "id": kind == .moreCertificates ? nil : $0.id, "host": $0.host,
+                "folder": "\(ensemble.path)/\($0.folder)",
+            ]
         }
-        writer.endArray()
-        writer.beginArray("clients")
-        for client in clients {
-            writer.beginObject()
-            writer.add("name", client)
-            writer.add("identity", identity(of: client))
-            writer.add("folder", folder(of: client))
-            writer.add("connect", connect + (access.subtree(of: client) ?? ""))
-            if let path = access.subtree(of: client) { writer.add("subtree", path) }
-            writer.endObject()
+        let clients = clients.map { client -> JSONObject in
+            let subtree = access.subtree(of: client)
+            return [
+                "name": client, "identity": identity(of: client), "folder": folder(of: client),
+                "connect": "\(connect)\(subtree ?? "")", "subtree": subtree,
+            ]
         }
-        writer.endArray()
-        writer.add("notes", notes)
-        writer.add("missingSettings", missingSettings)
-        writer.endObject()
+        return [
+            "directory": ensemble.path, "kind": kind.rawValue, "connect": connect,
+            "servers": servers, "clients": clients, "notes": notes,
+            "missingSettings": missingSettings,
+        ]
     }
 
     private func identity(of client: String) -> String { "x509:\(ensemble.subject(of: client))" }

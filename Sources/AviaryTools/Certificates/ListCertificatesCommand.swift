@@ -49,7 +49,7 @@ struct ListCertificatesCommand: AsyncParsableCommand {
         try SecuredEnsemble.runCommand { output in
             let rows = try ensemble.certificateFiles.flatMap { try self.rows(of: $0, ensemble) }
             let servers = try deployment.reports.map { try row(of: $0, $1, ensemble) }
-            if json { return output.json { write(rows, servers, to: &$0) } }
+            if json { return output.json(json(of: rows, servers)) }
             let width = rows.map(\.file.count).max() ?? 0
             output.line(output.bold("\("file".padded(to: width))  state     expires     serial"))
             for row in rows {
@@ -97,32 +97,17 @@ struct ListCertificatesCommand: AsyncParsableCommand {
         return ServerRow(name: server, pending: pending, text: text)
     }
 
-    private func write(_ rows: [Row], _ servers: [ServerRow], to writer: inout JSONWriter) {
-        writer.beginObject()
-        writer.beginArray("certificates")
-        for row in rows {
-            writer.beginObject()
-            writer.add("file", row.file)
-            writer.add("subject", row.certificate.facts.name)
-            writer.add("issuer", row.certificate.facts.issuer)
-            writer.add("serial", row.certificate.serialNumber)
-            writer.add("lastDay", row.certificate.facts.lastDay)
-            writer.add("state", row.state)
-            writer.endObject()
+    private func json(of rows: [Row], _ servers: [ServerRow]) -> JSONObject {
+        let certificates: [JSONObject] = rows.map {
+            [
+                "file": $0.file, "subject": $0.certificate.facts.name,
+                "issuer": $0.certificate.facts.issuer, "serial": $0.certificate.serialNumber,
+                "lastDay": $0.certificate.facts.lastDay, "state": $0.state,
+            ]
         }
-        writer.endArray()
-        writer.beginArray("servers")
-        for server in servers {
-            writer.beginObject()
-            writer.add("name", server.name)
-            if let pending = server.pending {
-                writer.add("pending", pending)
-            } else {
-                writer.add("problem", server.text)
-            }
-            writer.endObject()
+        let servers: [JSONObject] = servers.map {
+            ["name": $0.name, "pending": $0.pending, "problem": $0.pending == nil ? $0.text : nil]
         }
-        writer.endArray()
-        writer.endObject()
+        return ["certificates": certificates, "servers": servers]
     }
 }

@@ -2,7 +2,6 @@ import ArgumentParser
 import AviaryCommandLine
 import AviaryIssuing
 import AviaryTLS
-import AviaryText
 
 struct RenewCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -61,14 +60,7 @@ struct RenewCommand: AsyncParsableCommand {
             if !revoked.isEmpty { try ensemble.updateConnectString(readmitted: revoked) }
             let paths = due.map(\.file.path)
             let days = try due.map { try $0.file.certificate().facts.lastDay }
-            if json {
-                return output.json { writer in
-                    writer.beginObject()
-                    writer.add("renewed", paths)
-                    if let day = days.first { writer.add("lastDay", day) }
-                    writer.endObject()
-                }
-            }
+            if json { return output.json(["renewed": paths, "lastDay": days.first]) }
             if due.isEmpty {
                 let first = known.min { $0.facts.daysLeft < $1.facts.daysLeft }
                 let next = first.map { "; the first is \($0.file.path), on \($0.facts.lastDay)" }

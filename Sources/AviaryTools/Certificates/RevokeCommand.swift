@@ -68,7 +68,10 @@ struct RevokeCommand: AsyncParsableCommand {
             }
             let missing = try ensemble.servers().filter { !$0.isRevoked }
                 .flatMap { $0.missingRevocationSettings(sides) }.withoutRepetitions
-            if json { return output.json { write(revoked, paths, missing, to: &$0) } }
+            if json {
+                let list = revoked.map { ["subject": $0.facts.name, "serial": $0.serialNumber] }
+                return output.json(["revoked": list, "files": paths, "missingSettings": missing])
+            }
             for certificate in revoked {
                 output.line("Revoked \(certificate.facts.name), serial \(certificate.serialNumber)")
             }
@@ -142,23 +145,5 @@ struct RevokeCommand: AsyncParsableCommand {
                 "Clients do not read the lists. If a server's key has leaked, also run: "
                     + "aviary certificates rotate-ca \(Words.forShell(ensemble.path)) add")
         }
-    }
-
-    private func write(
-        _ revoked: [IssuedCertificate], _ paths: [String], _ missing: [String],
-        to writer: inout JSONWriter
-    ) {
-        writer.beginObject()
-        writer.beginArray("revoked")
-        for certificate in revoked {
-            writer.beginObject()
-            writer.add("subject", certificate.facts.name)
-            writer.add("serial", certificate.serialNumber)
-            writer.endObject()
-        }
-        writer.endArray()
-        writer.add("files", paths)
-        writer.add("missingSettings", missing)
-        writer.endObject()
     }
 }

@@ -57,14 +57,7 @@ struct RotateCACommand: AsyncParsableCommand {
             for side in sides { try checkOrder(side, ensemble) }
             for side in sides { try checkServers(side, ensemble, deployment) }
             let paths = try sides.flatMap { try takeStep($0, &ensemble) }
-            if json {
-                return output.json { writer in
-                    writer.beginObject()
-                    writer.add("step", step.rawValue)
-                    writer.add("files", paths)
-                    writer.endObject()
-                }
-            }
+            if json { return output.json(["step": step.rawValue, "files": paths]) }
             for side in sides { output.line(summary(of: ensemble[side])) }
             output.line("")
             try Delivery(ensemble: ensemble, paths: paths).print(to: output)

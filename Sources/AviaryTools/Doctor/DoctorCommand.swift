@@ -55,11 +55,12 @@ package struct DoctorCommand: AsyncParsableCommand {
     private func checks() throws -> [DoctorCheck] {
         guard let only else { return DoctorCheck.all }
         let names = only.split(separator: ",").map(String.init)
-        for name in names.isEmpty ? [only] : names
-        where !DoctorCheck.all.contains(where: { $0.isNamed(name) }) {
-            throw ValidationError("There is no check \"\(name)\"; aviary doctor --list names them.")
+        let known = DoctorCheck.all.map(\.name)
+        for name in names.isEmpty ? [only] : names where !known.contains(name) {
+            throw ValidationError(
+                "There is no check \"\(name)\". The checks are \(known.joined(separator: ", ")).")
         }
-        return DoctorCheck.all.filter { names.contains(where: $0.isNamed) }
+        return DoctorCheck.all.filter { names.contains($0.name) }
     }
 
     func validate() throws { _ = try checks() }
@@ -95,7 +96,7 @@ package struct DoctorCommand: AsyncParsableCommand {
             diagnosis.print(to: output)
         }
         try output.finish()
-        if diagnosis.findings.contains(where: \.urgency.isProblem) { throw ToolExit.found }
+        if diagnosis.findings.contains(where: \.severity.isProblem) { throw ToolExit.found }
         if !diagnosis.skipped.isEmpty || !diagnosis.unexamined.isEmpty { throw Self.unknown }
     }
 }
@@ -105,10 +106,10 @@ extension Diagnosis {
         output.line(headline)
         for assumption in facts.members.compactMap(\.assumption) { output.line("\(assumption).") }
         for finding in findings + unexamined {
-            let urgency = finding.urgency.name
-            let padding = urgency.padding(to: 9)
-            let isMild = [.note, .info, .remark].contains(finding.urgency)
-            let mark = isMild ? urgency : output.bad(urgency)
+            let severity = finding.severity.name
+            let padding = severity.padding(to: 9)
+            let isMild = [.note, .info, .remark].contains(finding.severity)
+            let mark = isMild ? severity : output.bad(severity)
             output.line("\(mark)\(padding)\(finding.problem)")
             output.line("         \(finding.advice)")
         }
@@ -131,17 +132,12 @@ extension Diagnosis {
     }
 
     fileprivate func writeJSON(to output: Output, withRemarks: Bool) {
-        let shown = findings.filter { withRemarks || $0.urgency != .remark }
+        let shown = findings.filter { withRemarks || $0.severity != .remark }
         for finding in shown + unexamined + skippedAsFindings {
-            output.json {
-                $0.beginObject()
-                $0.add("urgency", finding.urgency.name)
-                $0.add("check", finding.check)
-                $0.add("problem", finding.problem)
-                $0.add("advice", finding.advice)
-                $0.add("severity", finding.urgency.name)
-                $0.endObject()
-            }
+            output.json([
+                "severity": finding.severity.name, "check": finding.check,
+                "problem": finding.problem, "advice": finding.advice,
+            ])
         }
     }
 }

@@ -81,7 +81,7 @@ struct EnsembleStatusCommand: AsyncParsableCommand {
     private func print(_ view: EnsembleView) throws {
         let output = Output()
         if json {
-            output.json { view.write(to: &$0) }
+            output.json(view.json)
         } else {
             view.print(to: output)
         }

@@ -17,7 +17,7 @@ struct EnsemblePlan: Sendable {
 
     private(set) var steps: [Step] = []
     /// Notes that are printed with the plan.
-    private(set) var remarks: [String] = []
+    private(set) var notes: [String] = []
     /// Servers that are not members yet. The plan assumes that they run.
     private(set) var newcomers: [EnsembleConfiguration.Member] = []
 
@@ -67,7 +67,7 @@ struct EnsemblePlan: Sendable {
         for member in configuration.members where target.member(member.id) == nil {
             try take("server \(member.id) is removed", without: member.id)
         }
-        addRemarks()
+        addNotes()
     }
 
     var isHandOver: Bool { steps.contains(where: \.isHandOver) }
@@ -257,19 +257,19 @@ struct EnsemblePlan: Sendable {
         }
     }
 
-    private mutating func addRemarks() {
+    private mutating func addNotes() {
         for member in view.configuration.members where configuration.member(member.id) == nil {
-            remarks.append("stop server \(member.id) afterwards, if it runs")
+            notes.append("stop server \(member.id) afterwards, if it runs")
         }
         let voters = configuration.voters.count
         let spare = configuration.voters.count { healthy.contains($0) } - (voters / 2 + 1)
-        remarks.append(
+        notes.append(
             (voters == 1
                 ? "afterwards there is 1 voter, which must not fail"
                 : "afterwards there are \(voters) voters, of which "
                     + (spare > 0 ? "\(spare) more may fail" : "none may fail")))
         if voters.isMultiple(of: 2) {
-            remarks.append(
+            notes.append(
                 "\(voters) voters tolerate no more failures than \(voters - 1); use an odd number")
         }
     }

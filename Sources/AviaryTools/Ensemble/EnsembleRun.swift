@@ -81,24 +81,14 @@ struct EnsembleRun: Sendable {
 
     func announce(asJSON: Bool) throws {
         let output = Output()
+        let notes = notes + plan.notes
         if asJSON {
-            output.json { json in
-                json.beginObject()
-                json.beginArray("plan")
-                for step in plan.steps { json.add(nil, step.words) }
-                json.endArray()
-                for key: StaticString in ["remarks", "notes"] {
-                    json.beginArray(key)
-                    for remark in notes + plan.remarks { json.add(nil, remark) }
-                    json.endArray()
-                }
-                json.endObject()
-            }
+            output.json(["plan": plan.steps.map(\.words), "notes": notes])
         } else {
             for (index, step) in plan.steps.enumerated() {
                 output.line("\(index + 1). \(step.words)")
             }
-            for remark in notes + plan.remarks { output.line("- \(remark)") }
+            for note in notes { output.line("- \(note)") }
         }
         try output.finish()
     }
@@ -158,11 +148,7 @@ struct EnsembleRun: Sendable {
     private func report(_ index: Int, asJSON: Bool) {
         let output = Output()
         if asJSON {
-            output.json { json in
-                json.beginObject()
-                json.add("done", index + 1)
-                json.endObject()
-            }
+            output.json(["done": index + 1])
         } else {
             output.line("done: \(plan.steps[index].words)")
         }

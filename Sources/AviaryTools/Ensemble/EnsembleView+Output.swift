@@ -64,38 +64,28 @@ extension EnsembleView {
         }
     }
 
-    func write(to json: inout JSONWriter) {
-        json.beginObject()
-        json.add("version", hexadecimal: UInt64(bitPattern: configuration.version.rawValue))
-        json.add("voters", configuration.voters.count)
-        json.add("mayFail", mayFail)
-        json.add("split", split != nil)
-        json.beginArray("members")
-        for member in configuration.members {
-            let status = self[member.id]
-            json.beginObject()
-            json.add("id", member.id.rawValue)
-            json.add("role", member.isObserver ? "observer" : "participant")
-            json.add("state", status.state.rawValue)
-            json.add(
-                "mode", status.mode?.rawValue ?? (status.state == .looking ? "looking" : "unknown"))
-            if let zxid = status.zxid {
-                json.add("zxid", hexadecimal: UInt64(bitPattern: zxid.rawValue))
-            }
-            if status.isAssumed, let server = status.server { json.add("assumedAddress", server) }
-            if let waiting = status.waiting { json.add("waiting", waiting) }
-            if let problem = status.diskProblem { json.add("diskProblem", problem) }
-            if let reason = status.priorityObstacle { json.add("priorityWaiting", reason) }
-            if let time = status.roundTripMilliseconds { json.add("roundTripMilliseconds", time) }
-            json.add("peers", member.peersText)
-            json.add("clients", member.clientsText)
-            json.add("voter", !member.isObserver)
-            json.add("clientAddress", member.clientAddress)
-            json.add("secureClientAddress", member.secureClientAddress)
-            json.endObject()
-        }
-        json.endArray()
-        json.endObject()
+    var json: JSONObject {
+        [
+            "version": "\(configuration.version)", "voters": configuration.voters.count,
+            "mayFail": mayFail, "split": split != nil,
+            "members": configuration.members.map { json(of: $0) },
+        ]
+    }
+
+    private func json(of member: EnsembleConfiguration.Member) -> JSONObject {
+        let status = self[member.id]
+        let mode = status.mode?.rawValue ?? (status.state == .looking ? "looking" : "unknown")
+        return [
+            "id": member.id, "role": member.isObserver ? "observer" : "participant",
+            "voter": !member.isObserver, "state": status.state.rawValue, "mode": mode,
+            "zxid": status.zxid?.description, "waiting": status.waiting,
+            "assumedAddress": status.isAssumed ? status.server : nil,
+            "diskProblem": status.diskProblem, "priorityWaiting": status.priorityObstacle,
+            "roundTripMilliseconds": status.roundTripMilliseconds,
+            "peers": member.peersText, "clients": member.clientsText,
+            "clientAddress": member.clientAddress?.text ?? JSONObject.null,
+            "secureClientAddress": member.secureClientAddress?.text ?? JSONObject.null,
+        ]
     }
 }
 
@@ -122,13 +112,5 @@ extension EnsembleConfiguration.Member {
     fileprivate var clientsColumn: String {
         guard let secure = secureClientAddress?.text else { return clientsText }
         return (clientAddress.map { "\($0.text), " } ?? "") + "\(secure) (TLS)"
-    }
-}
-
-extension JSONWriter {
-    fileprivate mutating func add(
-        _ key: StaticString, _ address: EnsembleConfiguration.ClientAddress?
-    ) {
-        if let address { add(key, address.text) } else { addNull(key) }
     }
 }

@@ -70,7 +70,7 @@ package struct StatusCommand: AsyncParsableCommand {
         let outsiders = await outsiders(among: states, probe)
         let output = Output()
         if json {
-            for state in states { output.json { state.write(to: &$0, rivals: rivals(state.name)) } }
+            for state in states { output.json(state.json(rivals: rivals(state.name))) }
         } else {
             print(states, outsiders: outsiders, to: output)
             if !split.isEmpty { output.line(output.bad(explanation(ofSplit: split))) }
@@ -180,17 +180,12 @@ extension MemberFacts {
         now.server["Zookeeper version"].map { String($0.prefix { $0 != "," }) }
     }
 
-    fileprivate func write(to json: inout JSONWriter, rivals: [String]) {
-        json.beginObject()
-        json.add("server", name)
-        json.add("serves", reasonNotServing == nil)
-        if let mode = now.mode { json.add("mode", mode.rawValue) }
-        if let zxid = now.server["Zxid"] { json.add("zxid", zxid) }
-        if let clients { json.add("clients", clients) }
-        if let release { json.add("version", release) }
-        if let reasonNotServing { json.add("reason", reasonNotServing) }
-        if let waiting = now.waiting { json.add("waiting", waiting) }
-        if !rivals.isEmpty { json.add("otherLeaders", rivals) }
-        json.endObject()
+    fileprivate func json(rivals: [String]) -> JSONObject {
+        [
+            "server": name, "serves": reasonNotServing == nil, "mode": now.mode?.rawValue,
+            "zxid": now.server["Zxid"], "clients": clients, "version": release,
+            "reason": reasonNotServing, "waiting": now.waiting,
+            "otherLeaders": rivals.isEmpty ? nil : rivals,
+        ]
     }
 }

@@ -52,7 +52,7 @@ package struct MembersCommand: AsyncParsableCommand {
         }
         let output = Output()
         if json {
-            for member in members { output.json { write(member, &$0) } }
+            for member in members { output.json(json(of: member)) }
         } else if !members.isEmpty {
             printTable(members, output)
         }
@@ -83,13 +83,10 @@ package struct MembersCommand: AsyncParsableCommand {
         return "\(parent.lastComponent)/\(member.node.lastComponent)"
     }
 
-    private func write(_ member: Member, _ json: inout JSONWriter) {
-        json.beginObject()
-        json.add("node", member.node)
-        json.add("state", member.state.rawValue)
-        json.add("data", member.text)
-        json.add("session", member.session)
-        json.add("token", member.token)
-        json.endObject()
+    private func json(of member: Member) -> JSONObject {
+        [
+            "node": "\(member.node)", "state": member.state.rawValue, "data": member.text,
+            "session": "\(member.session)", "token": member.token,
+        ]
     }
 }

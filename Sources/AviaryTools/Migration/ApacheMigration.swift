@@ -170,13 +170,7 @@ package struct ApacheMigration: ParsableArguments {
     private func print(_ report: MigrationReport, _ written: [String]) throws {
         let output = Output()
         if json {
-            output.json { json in
-                json.beginObject()
-                json.add("ok", !report.hasErrors)
-                report.write(to: &json)
-                json.add("files", written)
-                json.endObject()
-            }
+            output.json(report.json.adding(["files": written]))
         } else {
             report.print(to: output)
             if !written.isEmpty {

@@ -27,7 +27,12 @@ struct CheckMigrationCommand: AsyncParsableCommand {
 
     @OptionGroup(title: "A login to try on the server") var connection: AuthenticatedServers
 
-    private struct Row {
+    private struct Row: Encodable {
+        enum CodingKeys: String, CodingKey {
+            case name, apache, aviary
+            case isSame = "same"
+        }
+
         let name: String
         let apache: String
         let aviary: String
@@ -49,7 +54,7 @@ struct CheckMigrationCommand: AsyncParsableCommand {
         let output = Output()
         let different = rows.count { !$0.isSame }
         if json {
-            output.json { write(rows, skipped, to: &$0) }
+            output.json(["ok": different == 0, "notCompared": skipped, "checks": rows])
         } else {
             var table = TextTable([("CHECK", .left), ("APACHE", .left), ("AVIARY", .left)])
             for row in rows {
@@ -105,22 +110,5 @@ struct CheckMigrationCommand: AsyncParsableCommand {
                 isSame: isSame && recorded != ServerProfile.unknown)
         }
         return (rows, skipped)
-    }
-
-    private func write(_ rows: [Row], _ skipped: [String], to json: inout JSONWriter) {
-        json.beginObject()
-        json.add("ok", rows.allSatisfy(\.isSame))
-        json.add("notCompared", skipped)
-        json.beginArray("checks")
-        for row in rows {
-            json.beginObject()
-            json.add("name", row.name)
-            json.add("apache", row.apache)
-            json.add("aviary", row.aviary)
-            json.add("same", row.isSame)
-            json.endObject()
-        }
-        json.endArray()
-        json.endObject()
     }
 }

@@ -1,5 +1,4 @@
 import AviaryCommandLine
-import AviaryText
 import AviaryWire
 
 /// What a move from Apache keeps, changes and loses.
@@ -41,18 +40,12 @@ struct MigrationReport {
         }
     }
 
-    func write(to json: inout JSONWriter) {
-        if let apacheVersion { json.add("apacheVersion", apacheVersion) }
+    var json: JSONObject {
+        var json: JSONObject = ["ok": !hasErrors, "apacheVersion": apacheVersion]
         for section in Section.allCases {
-            json.add(key: section.rawValue)
-            json.beginArray()
-            for item in items[section] ?? [] {
-                json.beginObject()
-                json.add("subject", item.subject)
-                json.add("detail", item.detail)
-                json.endObject()
-            }
-            json.endArray()
+            let list = items[section] ?? []
+            json[section.rawValue] = list.map { ["subject": $0.subject, "detail": $0.detail] }
         }
+        return json
     }
 }

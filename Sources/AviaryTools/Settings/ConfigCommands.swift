@@ -37,7 +37,7 @@ struct ShowConfigCommand: AsyncParsableCommand {
         let listing = SettingsListing(node: node, members: members)
         let output = Output()
         if json {
-            output.json { listing.write(to: &$0) }
+            output.json(listing.json)
         } else {
             output.write(Array(listing.text.utf8))
         }
@@ -275,7 +275,7 @@ private struct SettingsChange {
     func print(asJSON: Bool) throws {
         let output = Output()
         if asJSON {
-            output.json(write)
+            output.json(json)
         } else {
             for line in keys.map(line) + notes { output.line(Path.shown(Array(line.utf8))) }
         }
@@ -321,28 +321,15 @@ private struct SettingsChange {
         return notes
     }
 
-    private func write(to json: inout JSONWriter) {
-        json.beginObject()
-        json.add("changed", outcome.isChanged)
-        json.beginArray("settings")
-        for key in keys {
-            json.beginObject()
-            json.add("key", key)
-            if let new = outcome.after[key] {
-                json.add("value", new)
-            } else {
-                json.addNull("value")
-            }
-            if let old = outcome.before[key] {
-                json.add("previous", old)
-            } else {
-                json.addNull("previous")
-            }
-            json.endObject()
+    private var json: JSONObject {
+        let settings: [JSONObject] = keys.map {
+            [
+                "key": $0, "value": outcome.after[$0] ?? JSONObject.null,
+                "previous": outcome.before[$0] ?? JSONObject.null,
+            ]
         }
-        json.endArray()
-        json.add("notes", notes)
-        outcome.members.write(to: &json)
-        json.endObject()
+        return outcome.members.json.adding([
+            "changed": outcome.isChanged, "settings": settings, "notes": notes,
+        ])
     }
 }

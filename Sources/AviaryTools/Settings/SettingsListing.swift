@@ -70,23 +70,18 @@ struct SettingsListing {
             + "logins before you go back:\n#   " + line.text
     }
 
-    func write(to json: inout JSONWriter) {
-        json.beginObject()
-        json.beginArray("settings")
+    var json: JSONObject {
         let shared = Group(source: .node, members: [], lines: node)
+        var settings: [JSONObject] = []
         for group in [shared] + groups(from: .file) + groups(from: .overridden) {
             for key in group.lines.keys {
-                json.beginObject()
-                json.add("key", key)
-                json.add("value", group.lines[key] ?? "")
-                json.add("source", group.source.rawValue)
-                if group.source != .node { json.add("members", group.members.ids) }
-                json.endObject()
+                settings.append([
+                    "key": key, "value": group.lines[key] ?? "", "source": group.source.rawValue,
+                    "members": group.source == .node ? nil : group.members.ids,
+                ])
             }
         }
-        json.endArray()
-        members.write(to: &json)
-        json.endObject()
+        return members.json.adding(["settings": settings])
     }
 
     private static func comment(on group: Group) -> String {

@@ -61,10 +61,12 @@ extension [SettingsMember] {
     /// A standalone server has the id 0, as in `conf`.
     var ids: [ServerID] { map { $0.id ?? ServerID(0) } }
 
-    /// Adds the members on which the node's settings may not be in force.
-    func write(to json: inout JSONWriter) {
-        json.add("ignoring", filter(\.ignoresNode).ids)
-        json.add("unknown", filter { !$0.isKnown && !$0.ignoresNode }.ids)
-        json.add("warnings", flatMap(\.warnings))
+    /// The members on which the node's settings may not be in force.
+    var json: JSONObject {
+        let unknown = filter { !$0.isKnown && !$0.ignoresNode }
+        let warnings: [String] = flatMap(\.warnings)
+        return [
+            "ignoring": filter(\.ignoresNode).ids, "unknown": unknown.ids, "warnings": warnings,
+        ]
     }
 }

@@ -77,7 +77,7 @@ struct AddTenantCommand: AsyncParsableCommand {
         }
 
         let output = Output()
-        if json { output.json { report.write(to: &$0) } } else { report.print(to: output) }
+        if json { output.json(report.json) } else { report.print(to: output) }
         try output.finish()
     }
 }
@@ -107,16 +107,11 @@ struct TenantReport: Sendable {
         for note in notes { output.line("note: \(note)") }
     }
 
-    func write(to writer: inout JSONWriter) {
-        writer.beginObject()
-        writer.add("name", name.description)
-        writer.add("key", name.key)
-        writer.add("identity", identity.settingText)
-        if let folder { writer.add("folder", folder) }
-        writer.add("connect", connect)
-        writer.add("subtree", name.subtree.description)
-        if let closing { writer.add("closed", closing.closed) }
-        writer.add("notes", notes)
-        writer.endObject()
+    var json: JSONObject {
+        [
+            "name": name.description, "key": name.key, "identity": identity.settingText,
+            "folder": folder, "connect": connect, "subtree": name.subtree.description,
+            "closed": closing?.closed, "notes": notes,
+        ]
     }
 }

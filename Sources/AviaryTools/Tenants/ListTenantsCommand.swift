@@ -39,7 +39,7 @@ struct ListTenantsCommand: AsyncParsableCommand {
 
         let output = Output()
         if json {
-            for use in uses { output.json { use.write(to: &$0) } }
+            for use in uses { output.json(use.json) }
         } else if uses.isEmpty {
             output.line("There are no tenants; aviary tenant add creates one.")
         } else {

@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryCommandLine
 import AviaryConfiguration
 import AviaryCore
 import AviaryText
@@ -94,24 +95,14 @@ struct TenantUse: Sendable {
         return table
     }
 
-    func write(to writer: inout JSONWriter) {
-        writer.beginObject()
-        writer.add("name", name)
-        writer.add("key", tenant.name)
-        if let identityText { writer.add("identity", identityText) }
-        writer.add("subtree", subtree.description)
-        writer.add("blocked", isBlocked)
-
-        for (key, part) in [("used", \Figure.used), ("limits", \Figure.limit)] {
-            writer.add(key: key)
-            writer.beginObject()
-            for resource in Resource.allCases {
-                guard let number = figures[resource]?[keyPath: part] else { continue }
-                writer.add(name: resource.rawValue, number)
-            }
-            writer.endObject()
-        }
-        writer.endObject()
+    var json: JSONObject {
+        let byName = Dictionary(uniqueKeysWithValues: figures.map { ($0.key.rawValue, $0.value) })
+        let used = byName.compactMapValues(\.used)
+        let limits = byName.compactMapValues(\.limit)
+        return [
+            "name": name, "key": tenant.name, "identity": identityText,
+            "subtree": subtree.description, "blocked": isBlocked, "used": used, "limits": limits,
+        ]
     }
 
     private var identityText: String? { tenant.identity?.redactedText }

@@ -38,9 +38,9 @@ function headline(state, {members, quorum, mayFail}) {
     if (own?.state !== 'in-sync') return [`This server is not in the quorum; ${inSync}.`, 'bad'];
     const unknown = voters.filter((member) => member.state === 'unknown');
     if (unknown.length) return [`${inSync}; the state of ${servers(unknown)} is unknown.`, 'warn'];
-    const urgency = members.every((member) => member.state === 'in-sync') ? '' : 'warn';
-    if (mayFail === null) return [`${inSync}.`, urgency];
-    return [`${inSync}; ${mayFail ? `${mayFail} may fail` : 'one more failure loses quorum'}.`, urgency];
+    const tone = members.every((member) => member.state === 'in-sync') ? '' : 'warn';
+    if (mayFail === null) return [`${inSync}.`, tone];
+    return [`${inSync}; ${mayFail ? `${mayFail} may fail` : 'one more failure loses quorum'}.`, tone];
 }
 
 function memberRow(member) {
@@ -58,14 +58,14 @@ function memberRow(member) {
 }
 
 function diagnosis({findings, silent, skipped, examined, unexamined}) {
-    const finding = (urgency, problem, advice) => h('div', {class: `finding ${urgency}`},
-        h('strong', {}, urgency), h('div', {}, visible(problem), h('div', {class: 'dim'}, advice)));
+    const finding = (severity, problem, advice) => h('div', {class: `finding ${severity}`},
+        h('strong', {}, severity), h('div', {}, visible(problem), h('div', {class: 'dim'}, advice)));
     const summary = examined.length ? `${count(silent, 'check')} found nothing on ${new Intl.ListFormat('en').format(examined)}.`
         : 'No server could be examined.';
     const rest = skipped.length > 4 ? ` Skipped ${skipped.length} checks.`
         : skipped.length ? ` Skipped: ${skipped.join(', ')}.` : '';
     return [h('h2', {}, 'Doctor'),
-        ...findings.map(({urgency, problem, advice}) => finding(urgency, problem, advice)),
+        ...findings.map(({severity, problem, advice}) => finding(severity, problem, advice)),
         ...unexamined.map((problem) => finding('unknown', problem)),
         h('p', {class: 'dim summary'}, summary, rest,
             unexamined.length > 0 && ' Members answer only the words in their 4lw.commands.whitelist.',

@@ -1,9 +1,9 @@
 import ArgumentParser
+import AviaryCommandLine
 import AviaryConfiguration
 import AviaryLaunch
 import AviaryServer
 import AviarySystem
-import AviaryText
 import AviaryTools
 
 struct ConfigCommand: ParsableCommand {
@@ -111,11 +111,7 @@ struct CheckConfigCommand: ParsableCommand {
 
     private func unusable(_ reasons: [String]) -> ExitCode {
         if json {
-            print { writer in
-                writer.add("usable", false)
-                writer.add("error", reasons[0])
-                writer.add("errors", reasons)
-            }
+            print(["usable": false, "errors": reasons])
         } else {
             for reason in reasons { writeToStandardError("aviary: \(reason)\n") }
         }
@@ -140,20 +136,16 @@ struct CheckConfigCommand: ParsableCommand {
     private func printJSON(
         _ configuration: ServerConfiguration, _ warnings: [ConfigurationWarning]
     ) {
-        print { writer in
-            writer.add("usable", true)
-            writer.add("summary", configuration.summary)
-            writer.add("warnings", warnings.map(\.description))
-            if let advice = configuration.plaintextWarning { writer.add("plaintext", advice) }
-            writer.add("settings", configuration.changedSettings.map { "\($0.key)=\($0.value)" })
-        }
+        print([
+            "usable": true, "summary": configuration.summary,
+            "warnings": warnings.map(\.description), "plaintext": configuration.plaintextWarning,
+            "settings": configuration.changedSettings.map { "\($0.key)=\($0.value)" },
+        ])
     }
 
-    private func print(_ fill: (inout JSONWriter) -> Void) {
-        var writer = JSONWriter()
-        writer.beginObject()
-        fill(&writer)
-        writer.endObject()
-        writeToStandardOutput(String(decoding: writer.bytes, as: UTF8.self) + "\n")
+    private func print(_ object: JSONObject) {
+        let output = Output()
+        output.json(object)
+        output.flush()
     }
 }

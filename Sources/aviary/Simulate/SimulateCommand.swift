@@ -94,7 +94,7 @@ struct SimulateCommand: ParsableCommand {
         } while (runs.failures.isEmpty || keepGoing) && goesOn(runs)
         runs.progress.finish()
         if json {
-            output.json { runs.write(to: &$0) }
+            output.json(runs.json)
         } else {
             runs.summarize(output)
         }

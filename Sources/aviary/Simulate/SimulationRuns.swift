@@ -50,25 +50,17 @@ struct SimulationRuns {
         }
     }
 
-    func write(to json: inout JSONWriter) {
-        json.beginObject()
-        json.add("seeds", count)
-        json.add("seconds", Int(seconds))
-        json.beginArray("violations")
-        for outcome in failures {
-            guard let violation = outcome.violation else { continue }
-            json.beginObject()
-            json.add("seed", outcome.seed)
-            json.add("invariant", violation.invariant.rawValue)
-            json.add("detail", violation.detail)
-            json.add("timeMicroseconds", violation.time)
-            json.add("lastEvents", outcome.lastEvents)
-            json.endObject()
+    var json: JSONObject {
+        let violations = failures.compactMap { outcome -> JSONObject? in
+            guard let violation = outcome.violation else { return nil }
+            return [
+                "seed": outcome.seed, "invariant": violation.invariant.rawValue,
+                "detail": violation.detail, "timeMicroseconds": violation.time,
+                "lastEvents": outcome.lastEvents,
+            ]
         }
-        json.endArray()
-        for count in SimulationStatistics.Count.allCases {
-            json.add(name: count.name, statistics[count])
-        }
-        json.endObject()
+        var json: JSONObject = ["seeds": count, "seconds": Int(seconds), "violations": violations]
+        for count in SimulationStatistics.Count.allCases { json[count.name] = statistics[count] }
+        return json
     }
 }

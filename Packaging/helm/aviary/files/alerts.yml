@@ -27,7 +27,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: docs/operate.md#a-member-is-down
-          finding: gone
+          finding: unreachable
           summary: "No member of {{ $labels.job }} can be reached."
           description: >-
             Start a majority of the voters. If they run, check the network between them and Prometheus.
@@ -38,7 +38,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operate.md#a-member-is-down
-          finding: gone
+          finding: unreachable
           summary: "{{ $labels.instance }} cannot be reached."
           description: >-
             Start its server, or correct the address. If it accepts connections but does not answer, check that
@@ -64,7 +64,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: docs/operate.md#two-leaders
-          finding: two-trees
+          finding: split-brain
           summary: "{{ $value }} members of {{ $labels.job }} lead: clients see different trees."
           description: >-
             Stop the wrong one and save its tree. Give it the right server.N lines, and run `aviary data set-aside`
@@ -77,7 +77,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: docs/operate.md#a-member-is-down
-          finding: no-spare
+          finding: no-redundancy
           summary: "Only {{ $value }} voting followers are in sync with {{ $labels.instance }}: the next failure loses quorum."
           description: >-
             Bring the missing members back before any other work.

@@ -47,7 +47,7 @@ class SecurePortsInLines(ToolCase):
         members = self.value('ensemble', 'status', '--server', entry, *WITH_TLS)['members']
         self.assertEqual([(f'127.0.0.1:{port}', 'in-sync', True) for port in ports.values()],
                          [(each['secureClientAddress'], each['state'], each['voter']) for each in members])
-        report = self.run_tool('doctor', entry, '--seconds', '0', '--only', 'gone', *WITH_TLS).stdout
+        report = self.run_tool('doctor', entry, '--seconds', '0', '--only', 'unreachable', *WITH_TLS).stdout
         self.assertIn(f'leader 127.0.0.1:{ports[ensemble.leader().identity]}', report)
         plain = self.ends(0, 'shell', '-q', '--server', ensemble[1].hosts, 'config', '-c').split()[0]
         self.assertEqual(ensemble.hosts, plain)

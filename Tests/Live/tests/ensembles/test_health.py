@@ -168,10 +168,10 @@ def on_each_role(name, fault, state=IN_SYNC, findings=(), alerts=(), short_on=No
 TABLE = [
     Row("a_healthy_ensemble", nothing),
     Row("a_transfer_and_a_rolling_restart", maintain, is_short=True),
-    *on_each_role("a_crash", kill, DOWN, {"gone", "no-spare"}, {GONE, NO_SPARE}),
+    *on_each_role("a_crash", kill, DOWN, {"unreachable", "no-redundancy"}, {GONE, NO_SPARE}),
     Row("a_crash_beside_a_removed_member", kill_beside_a_removed_member, only(FOLLOWER, DOWN),
-        {"gone", "no-spare"}, {GONE, NO_SPARE}, is_short=True),
-    Row("lost_quorum", kill(LEADER, FOLLOWER), (DOWN, DOWN, LOOKING), {"gone", "no-leader"}, {GONE, NO_QUORUM},
+        {"unreachable", "no-redundancy"}, {GONE, NO_SPARE}, is_short=True),
+    Row("lost_quorum", kill(LEADER, FOLLOWER), (DOWN, DOWN, LOOKING), {"unreachable", "no-leader"}, {GONE, NO_QUORUM},
         is_short=True),
     Row("a_total_outage", kill(LEADER, FOLLOWER, OTHER), (DOWN,) * 3, set(), {GONE, "ZooKeeperEnsembleDown"},
         is_short=True),
@@ -179,11 +179,11 @@ TABLE = [
     *on_each_role("a_nearly_full_log_disk", lambda place: nearly_full(place, LOG), IN_SYNC, {"disk-space"}, {FILLING}),
     *on_each_role("a_nearly_full_data_disk", lambda place: nearly_full(place, DATA), IN_SYNC, {"disk-space"},
                   {FILLING}),
-    *on_each_role("a_full_log_disk", full_log, STALLED, {"no-spare", "stalled-writes", "disk-space"},
+    *on_each_role("a_full_log_disk", full_log, STALLED, {"no-redundancy", "stalled-writes", "disk-space"},
                   {NO_SPARE, NOT_WRITABLE, FILLING}, short_on=LEADER),
     Row("full_log_disks_on_all", full_log(LEADER, FOLLOWER, OTHER), (STALLED,) * 3, {"stalled-writes", "disk-space"},
         {NOT_WRITABLE, FILLING}),
-    *on_each_role("a_hung_log_disk", hung, STALLED, {"no-spare", "stalled-writes"}, {NO_SPARE, NOT_WRITABLE},
+    *on_each_role("a_hung_log_disk", hung, STALLED, {"no-redundancy", "stalled-writes"}, {NO_SPARE, NOT_WRITABLE},
                   short_on=FOLLOWER),
     *on_each_role("a_hung_data_disk", lambda place: hung(place, DATA), IN_SYNC, {"stalled-writes"},
                   {"AviaryDataDirNotWritable"}),
@@ -199,9 +199,9 @@ TABLE = [
     Row("a_corrupt_lineage", damage(FOLLOWER, DATA, "version-2/lineage", flip_bit)),
     Row("an_empty_epoch_file", damage(FOLLOWER, DATA, "version-2/currentEpoch", empty)),
 
-    Row("the_loss_of_the_only_other_copy", lose_the_only_other_copy, (DOWN, LOOKING, LOOKING), {"gone", "no-leader"},
-        {GONE, NO_QUORUM}),
-    Row("a_member_that_was_restored_alone", restore_one_member, only(FOLLOWER, LOOKING), {"no-leader", "no-spare"},
+    Row("the_loss_of_the_only_other_copy", lose_the_only_other_copy, (DOWN, LOOKING, LOOKING),
+        {"unreachable", "no-leader"}, {GONE, NO_QUORUM}),
+    Row("a_member_that_was_restored_alone", restore_one_member, only(FOLLOWER, LOOKING), {"no-leader", "no-redundancy"},
         {NO_QUORUM, NO_SPARE}),
 ]
 # fmt: on
@@ -209,7 +209,7 @@ TABLE = [
 
 def problems(findings):
     """The names of their checks. That these ensembles have no backup is only mentioned."""
-    return {each["check"] for each in findings if (each["urgency"], each["check"]) != ("info", "backup")}
+    return {each["check"] for each in findings if (each["severity"], each["check"]) != ("info", "backup")}
 
 
 class Prometheus:
@@ -361,7 +361,7 @@ class Health(InstalledCase):
             self.assertEqual(1, run.returncode)
             run = self.workstation.attempt(command)
         self.details = run.stdout + run.stderr
-        found = problems(each for each in map(json.loads, run.stdout.splitlines()) if each["urgency"] != "unknown")
+        found = problems(each for each in map(json.loads, run.stdout.splitlines()) if each["severity"] != "unknown")
         return (0 if found and found <= EXCUSED else run.returncode), found - EXCUSED
 
     def console(self):

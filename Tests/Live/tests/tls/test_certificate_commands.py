@@ -246,9 +246,9 @@ class OneMachine(InitCase):
         servers[0].wait()
         harness.wait_until(lambda: any('Mode: leader' in self.says(each, 'srvr') for each in configurations[1:]), 60)
 
-        found = self.lines('doctor', '--only', 'gone', '--client-dir', 'trial/clients/admin', code=1)
+        found = self.lines('doctor', '--only', 'unreachable', '--client-dir', 'trial/clients/admin', code=1)
         self.assertEqual([f'localhost:{port}'],
-                         [each['problem'].split()[0] for each in found if each['urgency'] == 'serious'])
+                         [each['problem'].split()[0] for each in found if each['severity'] == 'serious'])
 
 
 class RunningEnsemble(InitCase):

@@ -282,7 +282,8 @@ class Lifecycle(LifecycleCase):
         self.follow(self.workstation.run(f"aviary certificates revoke orders {names}"))
         servers = ",".join("=".join(NAMES[number]) for number in (7, 8))
         self.set_members(self.hosts + self.follow(self.workstation.run(f"aviary init orders --servers {servers}")))
-        self.workstation.run(f"aviary doctor {ADMIN} --seconds 0 --only gone,no-leader,no-spare,trees-differ,elections")
+        self.workstation.run(f"aviary doctor {ADMIN} --seconds 0 "
+                             "--only unreachable,no-leader,no-redundancy,trees-differ,elections")
 
     def readmit_a_server(self):
         """A renewal lets a revoked server back in."""

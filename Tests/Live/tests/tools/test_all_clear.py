@@ -100,6 +100,12 @@ class AllClear(ToolCase):
         self.assertRegex(self.run_tool(*doctor).stdout, "info +No continuous backup")
         self.assertIn('"severity":"info"', self.ends(0, *doctor, "--json", "--only", "backup"))
 
+    def test_an_unknown_check_is_refused_with_the_names_of_all_checks(self):
+        run = self.run_tool("doctor", "--only", "clocks,gone")
+        self.assertEqual(2, run.returncode)
+        self.assertIn('no check "gone". The checks are ' + ", ".join(self.ends(0, "doctor", "--list").split()),
+                      run.stderr)
+
     def test_large_values_are_judged_by_a_raised_limit(self):
         server = self.server("jute.maxbuffer=4000000").start()
         client, checks = server.client(), "large-answers,large-requests"
@@ -168,7 +174,7 @@ class GuessedPorts(DeploymentCase):
 
     def doctor(self, code, *hosts):
         servers = ",".join(host.hosts for host in hosts)
-        return self.ends(code, "doctor", servers, "--only", "wrong-myid,two-trees", "--seconds", "0")
+        return self.ends(code, "doctor", servers, "--only", "wrong-myid,split-brain", "--seconds", "0")
 
     def deploy_with_first_on_another_port(self, *settings):
         """The first member is a follower, and leaves the port of the others free on its host."""

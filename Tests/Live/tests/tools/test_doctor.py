@@ -85,7 +85,7 @@ class Faults(Doctored):
     def test_a_member_that_hangs(self):
         self.observer.pause()
         try:
-            self.assert_finds(self.ensemble.hosts, 'gone',
+            self.assert_finds(self.ensemble.hosts, 'unreachable',
                               f'{self.observer.hosts} does not answer: .* hangs, .*')
         finally:
             self.observer.go_on()
@@ -96,9 +96,9 @@ class Faults(Doctored):
         try:
             leader = self.ensemble.leader()
             harness.wait_until(lambda: leader.monitored('synced_followers') == 1, what='that the leader knows')
-            self.assert_finds(self.ensemble.hosts, 'gone',
+            self.assert_finds(self.ensemble.hosts, 'unreachable',
                               f'{member.hosts} refuses connections: nothing listens there.')
-            self.assert_finds(self.ensemble.hosts, 'no-spare',
+            self.assert_finds(self.ensemble.hosts, 'no-redundancy',
                               '2 of 3 voters are in sync: the next failure loses quorum.')
         finally:
             member.spawn()
@@ -272,7 +272,7 @@ class Faults(Doctored):
             self.assert_finds(self.ensemble.hosts, 'connection-limit',
                               f'{OTHER_CLIENT} has 50 of {MOST_CONNECTIONS} connections to {self.observer.hosts}; .*')
         with self.connected('127.0.0.1', MOST_CONNECTIONS):
-            self.assert_finds(self.ensemble.hosts, 'gone',
+            self.assert_finds(self.ensemble.hosts, 'unreachable',
                               f'{self.observer.hosts} closes connections without an answer: .*')
 
     @contextlib.contextmanager

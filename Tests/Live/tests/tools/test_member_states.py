@@ -107,7 +107,8 @@ class FromInit(Site):
 
     def findings(self, code, host):
         """Without those about speed, which a busy machine may deserve."""
-        checks = "gone,no-leader,two-trees,no-spare,wrong-myid,settings-differ,trees-differ,certificates,clocks"
+        checks = ("unreachable,no-leader,split-brain,no-redundancy,wrong-myid,settings-differ,trees-differ,"
+                  "certificates,clocks")
         lines = self.ends(code, "doctor", "--seconds", 0, "--json", "--only", checks, on=host).splitlines()
         return [json.loads(line)["problem"] for line in lines]
 

@@ -113,8 +113,8 @@ class View(Secured):
         self.assertEqual(0, self.view()["mayFail"])
         self.wait_until_the_console_agrees()
         found = self.findings(1)
-        self.assertEqual({"gone", "no-spare"}, found.keys())
-        self.assertIn(f"Server {other.number} is not in sync", found["gone"])
+        self.assertEqual({"unreachable", "no-redundancy"}, found.keys())
+        self.assertIn(f"Server {other.number} is not in sync", found["unreachable"])
         self.assertIn(f"start server {other.number} first", self.ends(1, "ensemble", "transfer"))
 
     def test_an_unreachable_voter_does_not_count_towards_fault_tolerance(self):

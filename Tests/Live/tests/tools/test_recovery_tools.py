@@ -286,7 +286,7 @@ class Advice(DeploymentCase, ToolCase):
         self.assertIn("aviary data set-aside", self.ends(1, "status", *servers))
         findings = self.lines("doctor", *servers, "--seconds", 0, "--only", "split-brain,settings-differ", code=1)
         advice = {each["check"]: each["advice"] for each in findings}
-        self.assertIn("aviary data set-aside", advice["two-trees"])
+        self.assertIn("aviary data set-aside", advice["split-brain"])
         self.assertNotIn("Copy the list", advice["settings-differ"])
 
     def test_corrupt_former_members_are_told_to_set_their_data_aside(self):
