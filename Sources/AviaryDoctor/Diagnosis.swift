@@ -50,7 +50,9 @@ package struct Diagnosis: Sendable {
     }
 
     /// Members that the checks left out, entirely or in part.
-    package var unexamined: [Finding] { unlisted + unreached + notServing + partlyExamined }
+    package var unexamined: [Finding] {
+        unlisted + unreached + notServing + partlyExamined + lackingValues
+    }
 
     private var notServing: [Finding] {
         facts.members.filter { $0.now.mode == nil && !facts.isOutsider($0) }.map { member in
@@ -113,6 +115,22 @@ package struct Diagnosis: Sendable {
                         ? "Add its client address to --server, or these words to every 4lw.commands.whitelist."
                         : "Add these words to its 4lw.commands.whitelist. An Aviary server also answers them for an administrator."
             )
+        }
+    }
+
+    /// A check passes over a member that lacks its value, as Apache's servers do. For an Aviary member
+    /// that would look like health.
+    private var lackingValues: [Finding] {
+        let keys = ["snapshot_failed", "flags_unconfirmed", "memory_used_bytes"]
+        return facts.serving.compactMap { member in
+            guard member.now.version?.isAviary == true, let values = member.now.values else {
+                return nil
+            }
+            let missing = keys.filter { values[$0] == nil }
+            if missing.isEmpty { return nil }
+            return Self.unknown(
+                "\(member.name) was only partly examined: its mntr lacks \(missing.joined(separator: ", ")).",
+                "Upgrade it; see upgrade.md.")
         }
     }
 

@@ -18,7 +18,7 @@ extension DoctorCheck {
         max(juteLimit, member.now.value("jute_maxbuffer_bytes") ?? 0)
     }
 
-    /// Qualifies a statement about the limit. Apache's servers and earlier releases do not report theirs.
+    /// Qualifies a statement about the limit. Apache's servers do not report theirs.
     private static func unlessRaised(on member: MemberFacts) -> String {
         member.now.value("jute_maxbuffer_bytes") == nil ? ", unless jute.maxbuffer is raised" : ""
     }
@@ -260,12 +260,9 @@ extension DoctorCheck {
         ),
     ]
 
-    /// Skips Apache's servers, which do not report a memory limit. Releases up to 0.6.0 report only
-    /// their resident memory.
+    /// Skips Apache's servers, which do not report a memory limit.
     private static let memory = ofValues("memory") { member, _ in
-        guard
-            let used = member.now.value("memory_used_bytes")
-                ?? member.now.value("memory_resident_bytes"),
+        guard let used = member.now.value("memory_used_bytes"),
             let limit = member.now.value("memory_limit_bytes"), limit > 0, used >= 0.6 * limit
         else { return nil }
         let uses = memoryUses.compactMap { use in

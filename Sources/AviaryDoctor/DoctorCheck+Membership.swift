@@ -146,7 +146,7 @@ extension DoctorCheck {
         return .all([
             (
                 .info, "ClickHouse Keeper's extensions are off because of \(names).",
-                "To get them, run Aviary 0.4.0 or later on every member, without keeperExtensions=false, "
+                "To get them, run Aviary on every member, without keeperExtensions=false, "
                     + "and let each connect once."
             )
         ])

@@ -58,9 +58,7 @@ extension DoctorCheck {
             })
     }
 
-    private static let unresolvedFlags = ofValues("unresolved-flags", needing: "flags_unconfirmed")
-    {
-        member, _ in
+    private static let unresolvedFlags = ofValues("unresolved-flags") { member, _ in
         guard member.now.value("flags_unconfirmed") == 1 else { return nil }
         return (
             .serious,

@@ -117,11 +117,9 @@ extension DoctorCheck {
     ///
     /// - Parameters:
     ///   - name: the check's name.
-    ///   - key: a value that the check needs, and that earlier releases of Aviary lack. Their members
-    ///     get a remark, and never affect the exit status: a rolling upgrade may wait for it to be 0.
     ///   - find: returns nil if nothing is wrong.
     static func ofValues(
-        _ name: String, needing key: String? = nil,
+        _ name: String,
         _ find:
             @escaping @Sendable (MemberFacts, EnsembleFacts) -> (
                 Finding.Severity, problem: String, advice: String
@@ -130,30 +128,8 @@ extension DoctorCheck {
         DoctorCheck(name) { facts in
             let known = facts.members.filter { $0.now.values != nil }
             if known.isEmpty { return .lacking("mntr") }
-
-            var found = known.compactMap { find($0, facts) }
-            if let key, let remark = unanswered(name, lacking: key, among: known) {
-                found.append(remark)
-            }
-            return .all(found)
+            return .all(known.compactMap { find($0, facts) })
         }
-    }
-
-    /// Names the Aviary members that are too old for a check. No upgrade would help Apache's.
-    private static func unanswered(
-        _ check: String, lacking key: String, among members: [MemberFacts]
-    )
-        -> (Finding.Severity, problem: String, advice: String)?
-    {
-        let earlier = members.filter {
-            $0.now.version?.isAviary == true && $0.now.value(key) == nil
-        }
-        if earlier.isEmpty { return nil }
-        return (
-            .remark,
-            "The check \(check) needs a later release of Aviary on \(earlier.map(\.name).joined(separator: ", ")).",
-            "Run it again after the upgrade."
-        )
     }
 }
 

@@ -439,7 +439,7 @@ struct DoctorTests {
             } == ["revocations"])
         #expect(
             Self.checks {
-                $0.members[0].now.values?["memory_resident_bytes"] = "70"
+                $0.members[0].now.values?["memory_used_bytes"] = "70"
                 $0.members[0].now.values?["memory_limit_bytes"] = "100"
             } == ["memory"])
         #expect(Self.checks { $0.unfinishedChange = "transfer" } == ["unfinished-change"])

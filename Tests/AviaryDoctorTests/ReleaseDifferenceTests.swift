@@ -3,11 +3,9 @@ import Testing
 
 @testable import AviaryDoctor
 
-/// Checks of values that Apache's servers and earlier releases do not report.
+/// Checks of values that Apache's servers do not report.
 @Suite(.unit)
 struct ReleaseDifferenceTests {
-    private static let aviary = "3.9.5-aviary-0.6.0, built on x"
-
     private static func diagnosis(_ check: String, _ change: (inout [MemberFacts]) -> Void)
         -> Diagnosis
     {
@@ -16,33 +14,24 @@ struct ReleaseDifferenceTests {
         return Diagnosis(facts, DoctorCheck.all.filter { $0.name == check })
     }
 
-    @Test func `a release that reports none of its own values changes no exit status`() {
-        var facts = DoctorTests.healthy
-        facts.members[0].now.server["Zookeeper version"] = Self.aviary
-        let diagnosis = Diagnosis(facts, DoctorCheck.all)
-        #expect(diagnosis.skipped.isEmpty)
-        #expect(diagnosis.unexamined == [])
-        #expect(Set(diagnosis.findings.map(\.severity)) == [.remark])
-    }
-
-    @Test(arguments: [
-        ("snapshots", "snapshot_failed"),
-        ("unresolved-flags", "flags_unconfirmed"),
-    ])
-    func `an earlier release is named, and hides no other member's problem`(
-        check: String, key: String
+    @Test(arguments: ["snapshot_failed", "flags_unconfirmed", "memory_used_bytes"])
+    func `an Aviary member that lacks a value is unknown, and hides no other member's problem`(
+        key: String
     ) {
-        let diagnosis = Self.diagnosis(check) { members in
-            for index in members.indices {
-                members[index].now.server["Zookeeper version"] = Self.aviary
+        let diagnosis = Self.diagnosis("snapshots") { members in
+            for index in [0, 1] {
+                members[index].now.server["Zookeeper version"] = "3.9.5-aviary-1.0.0, built on x"
+                members[index].now.values?["snapshot_failed"] = "\(index)"
+                members[index].now.values?["flags_unconfirmed"] = "0"
+                members[index].now.values?["memory_used_bytes"] = "1000"
             }
-            members[1].now.values?[key] = "1"
-            members[2].now.values?[key] = "0"
+            members[0].now.values?[key] = nil
         }
-        #expect(diagnosis.findings.map(\.severity.isProblem) == [true, false])
-        #expect(diagnosis.findings.first?.problem.contains("zk2:2181") == true)
-        #expect(diagnosis.findings.last?.problem.hasSuffix("Aviary on zk1:2181.") == true)
-        #expect(diagnosis.skipped.isEmpty)
+        #expect(diagnosis.findings.map { $0.problem.hasPrefix("zk2:2181") } == [true])
+        #expect(
+            diagnosis.unexamined.map(\.problem) == [
+                "zk1:2181 was only partly examined: its mntr lacks \(key)."
+            ])
     }
 
     @Test func `a failed snapshot is not a disk problem that blocks a change of members`() {
