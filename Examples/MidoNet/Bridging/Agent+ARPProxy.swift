@@ -25,9 +25,12 @@ extension Agent {
         _ bridge: BridgeView
     ) throws {
         let address = request.targetAddress
-        let owner = try port(with: address, bridge)
+        let owner = try bridge.port(with: address, in: known)
         if owner == ingress.id { return }
-        if let mac = bridge.mac(of: address, owner: owner) {
+
+        // A unicast request checks the sender's cache. The table may be as old, so the owner is asked too.
+        let mac = bridge.mac(of: address, owner: owner)
+        if mac != nil, owner == nil || !frame.destination.isUnicast {
             return reply(to: request, at: ingress, with: mac, bridge)
         }
 
@@ -42,7 +45,9 @@ extension Agent {
             expectsReply = isSent && !bridge.vteps.isEmpty
         }
 
-        guard expectsReply else { return reply(to: request, at: ingress, with: nil, bridge) }
+        guard expectsReply, mac == nil else {
+            return reply(to: request, at: ingress, with: mac, bridge)
+        }
         launch(.answer(request, ingress)) {
             try await $0.answerLater(request, from: ingress, owner: owner, bridge)
         }
@@ -74,17 +79,5 @@ extension Agent {
         } else {
             interfaces[ingress.id]?.device.send(frame.bytes)
         }
-    }
-
-    /// Nil for a free address, and for a load balancer's.
-    private func port(with address: String, _ bridge: BridgeView) throws(Obstacle) -> Port.ID? {
-        guard bridge.reserved.contains(address) else { return nil }
-        let owner: String = try known.need(.owner(address, bridge.network.id))
-
-        // A load balancer and a port may have the same name.
-        guard let router = bridge.network.router,
-            try known.need(.router(router), Router.self).pools.contains(owner)
-        else { return owner }
-        return try known.need(.pool(owner), Pool.self).address == address ? nil : owner
     }
 }

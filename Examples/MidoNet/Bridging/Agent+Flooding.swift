@@ -15,8 +15,7 @@ extension Agent {
         if let flow, ingress.vtep == nil {
             var simulation = Simulation(known: known)
             let sent = PortPacket(packet: flow, port: ingress.id)
-            try simulation.checkSender(ofFlooded: sent, bridge)
-            if try !simulation.mayReachVTEPs(sent, bridge) { reachesVTEPs = false }
+            if try !simulation.checkSender(ofFlooded: sent, bridge) { reachesVTEPs = false }
         }
 
         let flooded = FloodedFrame(
@@ -48,15 +47,12 @@ extension Agent {
         return true
     }
 
-    /// Both firewalls judge a copy as they would a packet for the receiver's own address.
-    func deliver(_ frame: FloodedFrame, to port: Port) throws(Obstacle) {
+    func deliver(_ frame: FloodedFrame, to port: Port) throws {
         guard isWorking(port.id), boundPort(port.id)?.network == port.network else { return }
-        if var copy = frame.flow {
-            copy.destination.address = port.address
+        if let flow = frame.flow {
             var simulation = Simulation(known: known)
-            try simulation.filter(
-                Connection(copy, from: frame.ingress.id, to: port.id),
-                exempt: VTEPPort.id(on: frame.ingress.network))
+            let sent = PortPacket(packet: flow, port: frame.ingress.id)
+            try simulation.filterCopy(of: sent, for: port, on: frame.ingress.network)
         }
         interfaces[port.id]?.device.send(Array(frame.bytes))
     }

@@ -2,9 +2,6 @@ import MidoNetStorage
 
 /// Decides whether a real frame on a bridge takes a flow, is flooded, or is answered by the agent.
 extension Agent {
-    /// Multicast addresses, and those above them up to the broadcast address.
-    private static let groups = Subnet(address: 0xe000_0000, length: 3)
-
     /// Takes a frame from a virtual machine. The packets of an established flow need no table.
     func receive(_ frame: EthernetFrame, at ingress: BridgePort) throws(DropReason) {
         if case .ipv4(let packet) = frame.payload {
@@ -49,7 +46,10 @@ extension Agent {
         case .arp(let message): try switchARP(message, in: frame, at: ingress, bridge)
         case .ipv4(let packet):
             let flow = try bridgePorts[ingress, default: .init()].fragments.flow(of: packet)
-            if try takesFlow(flow, to: frame.destination, from: ingress, bridge) {
+            let sent = PortPacket(packet: flow, port: ingress.id)
+            if try Simulation(known: known, connections: connections)
+                .takesFlow(sent, to: frame.destination, bridge)
+            {
                 // A machine behind a VTEP reaches no router.
                 guard ingress.vtep == nil || bridge.reserved.contains(flow.destination.address)
                 else { throw DropReason.unsupported }
@@ -70,27 +70,5 @@ extension Agent {
                 learn(connection)
             }
         }
-    }
-
-    /// A flow goes by the packet's IP address. All other packets go by their MAC address.
-    private func takesFlow(
-        _ flow: Packet, to mac: MACAddress, from ingress: BridgePort, _ bridge: BridgeView
-    ) throws(Obstacle) -> Bool {
-        // A packet for a port goes only there, whatever MAC address the sender has chosen.
-        let address = flow.destination.address
-        if mac == .agent || bridge.reserved.contains(address) { return true }
-
-        // A machine behind a VTEP has flows too. A reply must not wait for that machine's entry.
-        let (key, holder) = (PortPacket(packet: flow, port: ingress.id), bridge.port(of: mac))
-        let isReply = connections[key].map { $0.sent != key } ?? false
-        if bridge.isFree(address) {
-            return ingress.vtep == nil && (isReply || holder == bridge.vtepPort)
-        }
-        if bridge.network.subnet.contains(address) || Self.groups.contains(address) { return false }
-
-        // A default route may lead through any machine's address, and other networks have ports too.
-        guard holder == nil, let id = bridge.network.router else { return holder != nil }
-        var simulation = Simulation(known: known)
-        return try simulation.network(of: address, on: known.need(.router(id))) != nil
     }
 }

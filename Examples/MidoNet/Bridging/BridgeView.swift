@@ -2,6 +2,9 @@ import MidoNetStorage
 
 /// A network with its tables, as an agent needs it to switch one frame.
 struct BridgeView: Sendable {
+    /// Multicast addresses, and those above them up to the broadcast address.
+    private static let groups = Subnet(address: 0xe000_0000, length: 3)
+
     let network: Network
     let macTable: Bridge
     let arpTable: ARPBroker
@@ -24,6 +27,25 @@ struct BridgeView: Sendable {
     /// Whether a machine behind a VTEP may have the address.
     func isFree(_ address: String) -> Bool {
         network.subnet.isAssignable(address) && !reserved.contains(address)
+    }
+
+    /// Whether the address is a multicast or broadcast address, including the subnet's own.
+    func isGroup(_ address: String) -> Bool {
+        let last = (network.subnet.address | UInt32.max >> network.subnet.length).ipv4Text
+        return Self.groups.contains(address)
+            || address == last && !network.subnet.isAssignable(last)
+    }
+
+    /// Nil for a free address, and for a load balancer's.
+    func port(with address: String, in known: [Tag: any Sendable]) throws(Obstacle) -> Port.ID? {
+        guard reserved.contains(address) else { return nil }
+        let owner: String = try known.need(.owner(address, network.id))
+
+        // A load balancer and a port may have the same name.
+        guard let router = network.router,
+            try known.need(.router(router), Router.self).pools.contains(owner)
+        else { return owner }
+        return try known.need(.pool(owner), Pool.self).address == address ? nil : owner
     }
 
     /// The port that holds an address, which may be that of the VTEPs.

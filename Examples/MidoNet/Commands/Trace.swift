@@ -6,11 +6,6 @@ import MidoNetStorage
 import Shared
 
 struct Trace: APICommand {
-    private enum Fate {
-        case leaves(at: Port.ID)
-        case dropped(reason: String, icmp: ICMPError.Code? = nil)
-    }
-
     static let configuration = CommandConfiguration(
         abstract: "Show the path of a new connection, with the nodes that decide it.",
         discussion:
@@ -27,63 +22,41 @@ struct Trace: APICommand {
         }
         let packet = Packet(
             source: Endpoint(VirtualMachines.address(at: ingress), 5000), destination: destination)
-        let (simulation, result) = try await simulate(
-            PortPacket(packet: packet, port: port), zk, store)
-        for (text, tag) in simulation.steps ?? [] {
-            say("\(text)\n    \(try await node(of: tag, simulation, zk, store))")
-        }
-        switch result {
-        case .leaves(let egress) where VTEPPort.network(of: egress) != nil:
-            say("sent to the network's VTEPs; a machine there may or may not have the address")
-        case .leaves: say("delivered")
-        case .dropped(let reason, let icmp):
-            if let icmp { say("the sender gets ICMP \(icmp.rawValue)") }
-            say("dropped: \(reason)")
-            throw ExitCode.failure
+
+        var known: [Tag: any Sendable] = [:]
+        while true {
+            var simulation = Simulation(
+                known: known, natPort: 0, assumesARPReplies: true, steps: [])
+            do {
+                let fate = try simulation.trace(PortPacket(packet: packet, port: port))
+                for (text, tag) in simulation.steps ?? [] {
+                    say("\(text)\n    \(try await node(of: tag, simulation, zk, store))")
+                }
+                say(fate.text)
+                guard fate.arrives else { throw ExitCode.failure }
+                return
+            } catch Obstacle.unknown(let tag) {
+                known[tag] = try await firstValue(of: tag, zk, store)
+            }
         }
     }
 
-    /// - Returns: the final simulation, and the packet's fate.
-    private func simulate(_ packet: PortPacket, _ zk: ZooKeeper, _ store: ObjectStore) async throws
-        -> (Simulation, Fate)
+    private func firstValue(of tag: Tag, _ zk: ZooKeeper, _ store: ObjectStore) async throws
+        -> any Sendable
     {
-        let (values, feed) = AsyncThrowingStream.makeStream(of: (Tag, (any Sendable)?).self)
+        let (values, feed) = AsyncStream.makeStream(of: (any Sendable)?.self)
         let reader = TopologyReader(
             zk: zk, store: store, root: MidoNet.root, host: "trace", askARP: { _, _ in },
-            changed: { feed.yield(($0, $1)) })
-        return try await withThrowingTaskGroup(of: Void.self) { group in
-            defer { group.cancelAll() }
-            var known: [Tag: any Sendable] = [:]
-            while true {
-                try Task.checkCancellation()
-                var simulation = Simulation(
-                    known: known, natPort: 0, assumesARPReplies: true, steps: [])
-                do {
-                    guard try known.need(.isActive(port), Bool.self) else {
-                        return (simulation, .dropped(reason: "port \(port) is down"))
-                    }
-                    let egress = try simulation.run(packet).egress
-                    return (simulation, .leaves(at: egress))
-                } catch Obstacle.unknown(let tag) {
-                    group.addTask {
-                        do {
-                            try await reader.follow(tag)
-                            feed.yield((tag, TopologyReader.Missing()))
-                        } catch {
-                            feed.finish(throwing: error)
-                        }
-                    }
-                    for try await (changed, value) in values where changed == tag {
-                        known[tag] = value
-                        break
-                    }
-                } catch Obstacle.missing(let tag) {
-                    return (simulation, .dropped(reason: "\(tag) is missing or unreadable"))
-                } catch Obstacle.dropped(let reason, let icmp) {
-                    return (simulation, .dropped(reason: reason, icmp: icmp))
-                }
-            }
-        }
+            changed: { feed.yield($1) })
+        return try await first(
+            { () -> any Sendable in
+                try await reader.follow(tag)
+                return TopologyReader.Missing()
+            },
+            { () -> any Sendable in
+                for await case let value? in values { return value }
+                throw CancellationError()
+            })
     }
 
     private func node(of tag: Tag, _ simulation: Simulation, _ zk: ZooKeeper, _ store: ObjectStore)
@@ -102,23 +75,19 @@ struct Trace: APICommand {
         case .staticRoute(let id): store.root / StaticRoute.typeName / id
         case .pool(let id): store.root / Pool.typeName / id
         case .firewall(let id): store.root / Firewall.typeName / id
-        case .owner(let address, let id):
-            store.root / Reservation.typeName / Reservation.id(of: address, in: id)
         case .tunnel(let id): store.root / Host.typeName / id
-        case .allTunnels: store.root / Host.typeName
         case .isActive(let id):
             root.state(
                 .active, of: Port.typeName, id,
                 by: try simulation.known.need(.port(id), Port.self).host ?? "-")
         case .health(let id): root.state(.status, of: "PoolMember", id, by: ClusterView.namespace)
-        case .macTable(let id): root.macTable(of: id)
         case .mac(let mac, let id): try await entry(mac, in: root.macTable(of: id))
-        case .arpTable(let device): root.arpTable(of: device)
         case .arp(let address, let device): try await entry(address, in: root.arpTable(of: device))
         case .routes(let id): root.routingTable(of: id)
-        case .vtepTunnels, .hasRealVTEP: store.root / VTEPTunnel.typeName
-        case .reservedAddresses: store.root / Reservation.typeName
+        case .hasRealVTEP: store.root / VTEPTunnel.typeName
         case .natBlocks(let router, let address): root / "nat" / router / address
+        // No step names these.
+        case .owner, .allTunnels, .macTable, .arpTable, .vtepTunnels, .reservedAddresses: root
         }
     }
 }

@@ -203,6 +203,50 @@ struct SwitchingTests {
         }
     }
 
+    @Test func `trace shows which ports get a broadcast or multicast`() async throws {
+        try await Lab.withMachines { lab, _, a, b, c in
+            for (port, rule) in [(a, "reject out port 5"), (c, "allow in port 5353")] {
+                try await lab.api.create(
+                    NeutronFirewall(port: port.address, rules: [rule].compactMap(FirewallRule.init))
+                )
+            }
+
+            let both = "flooded to port \(b.address), port \(c.address)"
+            let fates = [
+                "239.1.1.1:900": both, "255.255.255.255:900": both, "10.0.0.255:900": both,
+                "224.0.0.251:5353": "flooded to port \(c.address)",
+                "10.0.0.255:2000": "dropped: no port gets a copy",
+                "10.0.0.255:5":
+                    "dropped: the firewall of 10.0.0.2 has the rule 'reject out port 5'",
+                "10.0.0.77:900": "dropped: no port has the address 10.0.0.77",
+                "10.0.0.3:900": "delivered",
+            ]
+            for (destination, fate) in fates {
+                let trace = try await Program.run(
+                    "MidoNet",
+                    ["trace", a.address, destination, "--server", lab.server.connectString])
+                #expect(trace.output.hasSuffix("\n\(fate)\n"), "\(destination)")
+                #expect(trace.code == (fate.hasPrefix("dropped") ? 1 : 0), "\(destination)")
+                #expect(trace.output.contains("ICMP") == (destination == "10.0.0.77:900"))
+            }
+        }
+    }
+
+    @Test func `a unicast ARP request finds a machine that has silently changed its address`()
+        async throws
+    {
+        try await Lab.withMachines { lab, _, a, _, c in
+            var check = a.arp(for: c.address)
+            check.destination = try #require(try await a.resolve(c.address))
+            c.mac.withLock { $0 = nobody }
+
+            a.send(check)
+            try await eventually("the new address is stored") {
+                try await lab.entries(lab.routerTable).contains([c.address, "\(nobody)"])
+            }
+        }
+    }
+
     @Test func `no machine takes another's MAC or IP address`() async throws {
         try await Lab.withMachines { lab, agents, a, _, c in
             let before = try await [lab.entries(lab.macTable), lab.entries(lab.routerTable)]
