@@ -71,7 +71,7 @@ final class Comparisons: Sendable {
         do throws(StorageError) {
             return .json(try body())
         } catch {
-            return .json(.object([("error", .string("\(error.message)."))]), status: .badRequest)
+            return .error("\(error.message).", .badRequest)
         }
     }
 

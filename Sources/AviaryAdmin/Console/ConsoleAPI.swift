@@ -82,18 +82,10 @@ struct ConsoleAPI: Sendable {
     }
 
     private func refusal(_ error: ZooKeeperError) -> AdminResponse {
-        let isAbsent = error == .noNode
-        return .json(
-            .object([
-                (
-                    "error",
-                    .string(
-                        isAbsent
-                            ? "There is no such node."
-                            : "The ACL of this node does not let you read it. Log in as a user that it allows, or as the superuser."
-                    )
-                )
-            ]), status: isAbsent ? .notFound : .forbidden)
+        if error == .noNode { return .error("There is no such node.", .notFound) }
+        return .error(
+            "The ACL of this node does not let you read it. Log in as a user that it allows, or as the superuser.",
+            .forbidden)
     }
 
     func children(_ request: AdminRequest) -> AdminResponse {
@@ -252,9 +244,7 @@ struct ConsoleAPI: Sendable {
             let logs = monitor.settings.logDirectory
             history = try NodeHistory(of: path, in: logs)
         } catch {
-            return .json(
-                .object([("error", .string("The log cannot be read: \(error)"))]),
-                status: .internalServerError)
+            return .error("The log cannot be read: \(error)", .internalServerError)
         }
         let changes = history.changes.map { kind, header -> AdminJSON in
             let client = clients.first { $0.session == header.session }

@@ -101,26 +101,20 @@ struct ConsoleWriting: Sendable {
 
     /// A node's descendants, children before their parents.
     private func paths(below path: Path, _ principal: AdminPrincipal) -> Result<
-        ([Path], TreeBranch), Refusal
+        ([Path], TreeBranch), AdminResponse
     > {
         do throws(ZooKeeperError) {
             let branch = try monitor.branch(at: path, for: principal)
             guard let paths = try branch.paths(limit: Self.maximumDeleted) else {
                 return .failure(
-                    Refusal(
+                    .error(
                         "There are more than \(Self.maximumDeleted) nodes below this one. Delete them with: "
-                            + "aviary shell deleteall \(path)"))
+                            + "aviary shell deleteall \(path)", .conflict))
             }
             return .success((paths, branch))
         } catch {
-            return .failure(Refusal(Self.sentence(error)))
+            return .failure(.error(Self.sentence(error), .conflict))
         }
-    }
-
-    private struct Refusal: Error {
-        let sentence: String
-
-        init(_ sentence: String) { self.sentence = sentence }
     }
 
     /// Counts the descendants that deleting a node would remove, and the ephemeral ones among those
@@ -135,7 +129,7 @@ struct ConsoleWriting: Sendable {
             }
             return .json(
                 .object([("count", .number(paths.count)), ("ephemerals", .number(ephemerals))]))
-        case .failure(let refusal): return .error(refusal.sentence, .conflict)
+        case .failure(let refusal): return refusal
         }
     }
 
@@ -148,7 +142,7 @@ struct ConsoleWriting: Sendable {
         let own = VersionRequest(path: path, version: version)
         if count == 0 { return write(.delete, own, request.principal) }
         switch paths(below: path, request.principal) {
-        case .failure(let refusal): return .error(refusal.sentence, .conflict)
+        case .failure(let refusal): return refusal
         case .success(let (paths, _)) where paths.count != count:
             return .error(
                 "There are \(paths.count) nodes below it now, and not \(count). Nothing was deleted.",

@@ -20,9 +20,7 @@ struct StorageReport {
         do throws(StorageError) {
             return .json(.object(try files() + [("disks", disks)] + syncs + nextSnapshot))
         } catch {
-            return .json(
-                .object([("error", .string("The data directory cannot be read: \(error)"))]),
-                status: .internalServerError)
+            return .error("The data directory cannot be read: \(error)", .internalServerError)
         }
     }
 
