@@ -52,7 +52,7 @@ struct TreePrinter {
     // MARK: Nodes
 
     private func line(_ path: Path, _ node: TreeSnapshot.Node) -> String {
-        let depth = Self.depth(path) - Self.depth(top)
+        let depth = path.depth - top.depth
         let name = path == top ? path.shown : Path(Array(path.name)).shown
         var words = [
             String(repeating: "  ", count: depth) + output.bold(name),
@@ -72,10 +72,6 @@ struct TreePrinter {
         case .ephemeral(let session): words.append("ephemeral of \(session)")
         }
         return words.joined(separator: "  ")
-    }
-
-    private static func depth(_ path: Path) -> Int {
-        path == .root ? 0 : path.bytes.count { $0 == UInt8(ascii: "/") }
     }
 
     private enum Kind {

@@ -44,15 +44,10 @@ struct NewFolder {
 
     /// The subdirectories to create, parents before their children.
     private var folders: [String] {
-        var found: [String] = []
-        for file in files {
+        files.flatMap { file -> [String] in
             let parts = file.path.split(separator: "/").dropLast()
-            for count in parts.indices.map({ $0 + 1 }) {
-                let folder = parts.prefix(count).joined(separator: "/")
-                if !found.contains(folder) { found.append(folder) }
-            }
-        }
-        return found
+            return parts.indices.map { parts[...$0].joined(separator: "/") }
+        }.withoutRepetitions
     }
 
     private func isDataDir(_ folder: String) -> Bool {

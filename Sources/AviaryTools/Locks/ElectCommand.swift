@@ -45,7 +45,7 @@ package struct ElectCommand: AsyncParsableCommand {
 
     func run() async throws {
         let (path, id) = (Path(path), id)
-        let timeout = timeout.map { Duration.nanoseconds($0.nanoseconds) }
+        let timeout = timeout?.duration
         let run = HoldingRun(command: command, path: path) { zk, options, body in
             try await LeaderLatch(zk, at: path, id: id, options: options).run(
                 timeout: timeout, body)

@@ -71,7 +71,7 @@ package struct LockCommand: AsyncParsableCommand {
 
     func run() async throws {
         let (path, layout, read, write) = (Path(path), layout.layout, read, write)
-        let timeout = timeout.map { Duration.nanoseconds($0.nanoseconds) }
+        let timeout = timeout?.duration
         let run = HoldingRun(command: command, path: path) { zk, options, body in
             if !read && !write {
                 return try await Lock(zk, at: path, layout: layout, options: options).withLock(

@@ -17,7 +17,8 @@ struct MemberListing {
     let zk: ZooKeeper
 
     func members(at path: Path) async throws(ClientError) -> [Member] {
-        guard let names = try await ifExists(.getChildren(path))?.sorted() else { return [] }
+        let listing = zk.submit(.getChildren(path))
+        guard let names = try await listing.valueUnlessMissing?.sorted() else { return [] }
         // An exclusive claim is a single node, and its waiters create none.
         if names.isEmpty { return try await ephemerals([path], .holds) }
         let hasLeases = names.contains { $0.contains("-lease-") }
@@ -72,15 +73,6 @@ struct MemberListing {
                         token: node.stat.czxid.rawValue))
             })
         return members
-    }
-
-    private func ifExists<Reply>(_ read: Request<Reply>) async throws(ClientError) -> Reply? {
-        do throws(ClientError) {
-            return try await zk.submit(read).value
-        } catch {
-            if error.refusal == .noNode { return nil }
-            throw error
-        }
     }
 }
 

@@ -40,9 +40,7 @@ struct ServerProfile {
     ///
     /// - Parameter options: the operator's login, which may be none.
     init?(of configuration: ServerConfiguration, as options: ServerOptions) async throws {
-        var own = ClientConfiguration()
-        (own.tls, own.credentials) = (try options.encryption.tls(), options.credentials)
-        own.use(try options.sasl.login())
+        let own = try options.logins()
         // A certificate is rarely for localhost, so the operator may name the host.
         let named = try options.namedServers.map { try ConnectString($0).hosts[0] }
         guard
