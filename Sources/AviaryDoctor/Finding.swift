@@ -27,11 +27,6 @@ package struct Finding: Sendable, Hashable {
         }
 
         package var isProblem: Bool { self <= .note }
-
-        package static func < (left: Self, right: Self) -> Bool {
-            let order = allCases
-            return order.firstIndex(of: left) ?? 0 < order.firstIndex(of: right) ?? 0
-        }
     }
 
     package let severity: Severity

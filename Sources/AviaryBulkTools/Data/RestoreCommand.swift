@@ -168,11 +168,11 @@ struct RestoreCommand: ParsableCommand {
                 : try target.write(
                     tree, epoch: epoch, epochsFrom: files, clearDirectory: members.carryOut)
             progress.finish()
-            var result = Result(
-                restoration, tree.snapshot, last, time, epoch, members, epochFiles: epochs)
-            result.freshness = try BackupFreshness(last: last, snapshots: files, logs: logs)
-            result.isExact = chosen.isExact
-            result.settings = tree.ensembleSettings
+            let result = Result(
+                restoration: restoration, snapshot: tree.snapshot, last: last, time: time,
+                epoch: epoch, members: members, epochFiles: epochs,
+                freshness: try BackupFreshness(last: last, snapshots: files, logs: logs),
+                isExact: chosen.isExact, settings: tree.ensembleSettings)
             report(result, output)
             if !json, !dryRun {
                 output.line(output.good("restored \(backup) into \(server.dataDir)"))
@@ -215,26 +215,11 @@ struct RestoreCommand: ParsableCommand {
         let epoch: Int64?
         let members: RestoredMembers
         let epochFiles: [String]
-        let summary: TreeSummary
-        let notes: [String]
-        var freshness: BackupFreshness?
-        var isExact = true
-        var settings = EnsembleSettings()
+        let freshness: BackupFreshness?
+        let isExact: Bool
+        let settings: EnsembleSettings
 
-        init(
-            _ restoration: Restoration, _ snapshot: TreeSnapshot, _ last: Zxid, _ time: Timestamp?,
-            _ epoch: Int64?, _ members: RestoredMembers, epochFiles: [String]
-        ) {
-            self.restoration = restoration
-            self.snapshot = snapshot
-            self.last = last
-            self.time = time
-            self.epoch = epoch
-            self.members = members
-            self.epochFiles = epochFiles
-            summary = TreeSummary(snapshot)
-            notes = restoration.recovery.notes + members.notes
-        }
+        var notes: [String] { restoration.recovery.notes + members.notes }
 
         var settingLines: [String] { settings.keys.map { "\($0)=\(settings[$0] ?? "")" } }
     }
@@ -252,7 +237,7 @@ struct RestoreCommand: ParsableCommand {
         if let time = result.time { output.line("  written    \(time.text)") }
         if let toTime = point.toTime { output.line("  asked for  \(toTime.time.text)") }
         if let epoch = result.epoch { output.line("  epoch      \(epoch), a new one") }
-        output.line("  tree       \(TreePrinter.words(result.summary))")
+        output.line("  tree       \(TreePrinter.words(TreeSummary(result.snapshot)))")
         output.line("  sessions   \(result.snapshot.sessions.count)")
         output.line("  digest     0x\(String(result.snapshot.digest, radix: 16))")
         if let members = result.members.members {
@@ -288,7 +273,8 @@ struct RestoreCommand: ParsableCommand {
             "notes": result.notes, "advice": Self.advice, "members": result.members.members?.ids,
         ]
         return fields.adding(
-            result.summary.json(of: result.snapshot), result.freshness?.json(withTime: false))
+            TreeSummary(result.snapshot).json(of: result.snapshot),
+            result.freshness?.json(withTime: false))
     }
 }
 
