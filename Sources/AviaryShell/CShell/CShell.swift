@@ -16,7 +16,6 @@ final class CShell {
     var isVerbose = false
     private(set) var isOver = false
     private var session = SessionID.none
-    private var wasConnected = false
 
     init(_ zk: ZooKeeper, printsModes: Bool) {
         self.zk = zk
