@@ -93,11 +93,9 @@ struct ConsoleAPI: Sendable {
         let found: (TreeSnapshot, NodeID)
         do throws(ZooKeeperError) {
             let own = identities(request)
-            found = try monitor.read { core -> Result<(TreeSnapshot, NodeID), ZooKeeperError> in
-                do throws(ZooKeeperError) {
-                    return .success(try core.children(at: path, for: own))
-                } catch {
-                    return .failure(error)
+            found = try monitor.read { core in
+                Result<(TreeSnapshot, NodeID), ZooKeeperError> { () throws(ZooKeeperError) in
+                    try core.children(at: path, for: own)
                 }
             }.get()
         } catch {
@@ -151,11 +149,9 @@ struct ConsoleAPI: Sendable {
     ) -> AdminResponse {
         let path = Path(request.value("path") ?? "/")
         let own = identities(request)
-        let found = monitor.read { core -> Result<NodeView, ZooKeeperError> in
-            do throws(ZooKeeperError) {
-                return .success(try core.nodeView(at: path, for: own))
-            } catch {
-                return .failure(error)
+        let found = monitor.read { core in
+            Result<NodeView, ZooKeeperError> { () throws(ZooKeeperError) in
+                try core.nodeView(at: path, for: own)
             }
         }
         do throws(ZooKeeperError) {
