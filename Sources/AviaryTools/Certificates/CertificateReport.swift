@@ -63,12 +63,7 @@ struct CertificateReport {
     private mutating func addFile(
         _ file: String, clients: [String], members: [String] = [], of folder: ServerFolder? = nil
     ) throws {
-        let text: String
-        do throws(TextFileError) {
-            text = try readTextFile(file, mayBeLatin1: true)
-        } catch {
-            throw ConfigurationError(file: file, line: nil, reason: error.reason)
-        }
+        let text = try ForeignConfiguration.text(at: file)
         let values = try ZooCfg.values(of: text, file: file)
         if JavaClientSettings.describes(values) {
             let settings = JavaClientSettings(

@@ -36,12 +36,7 @@ enum ForeignConfiguration {
     static func read(
         _ path: String, in own: ServerFolder? = nil
     ) throws(ConfigurationError) -> (ServerConfiguration, [ConfigurationWarning]) {
-        let text: String
-        do throws(TextFileError) {
-            text = try readTextFile(path, mayBeLatin1: true)
-        } catch {
-            throw ConfigurationError(file: path, line: nil, reason: error.reason)
-        }
+        let text = try Self.text(at: path)
         var members = text
         // The server will not run in this working directory, so only files beside the `zoo.cfg` are
         // read.
@@ -70,6 +65,14 @@ enum ForeignConfiguration {
             })
         configuration.file = path
         return (configuration, warnings)
+    }
+
+    static func text(at path: String) throws(ConfigurationError) -> String {
+        do throws(TextFileError) {
+            return try readTextFile(path, mayBeLatin1: true)
+        } catch {
+            throw ConfigurationError(file: path, line: nil, reason: error.reason)
+        }
     }
 
     private static func firstMember(in text: String) -> String? {

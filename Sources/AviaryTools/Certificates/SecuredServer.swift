@@ -53,7 +53,7 @@ struct SecuredServer: Sendable, Hashable {
     var scpHost: String { host.contains(":") ? "[\(host)]" : host }
 
     /// Whether the server's host is a loopback address.
-    var isLocal: Bool { HostText.isLoopback(canonical: HostText.canonical(host)) }
+    var isLocal: Bool { HostAddresses.isLoopback(host) }
 }
 
 /// The servers that a command line names, as in `zk1.example,zk2.example=10.0.0.5`.
@@ -109,7 +109,7 @@ struct ServerNames {
     }
 
     private mutating func add(_ host: String, id: Int64, otherNames: [String]) {
-        let isLocal = HostText.isLoopback(canonical: HostText.canonical(host))
+        let isLocal = HostAddresses.isLoopback(host)
         // Servers on the same machine need different ports. All loopback addresses count as one
         // machine.
         let neighbours = (present + servers).filter { $0.host == host || (isLocal && $0.isLocal) }
@@ -131,17 +131,14 @@ struct ServerNames {
 
     /// The host's addresses, except loopback ones.
     private static func addresses(of host: String) -> [String] {
-        guard let found = try? SocketAddress.all(ofHost: host, port: 0) else { return [] }
-        return found.compactMap(\.ipAddress)
-            .filter { !HostText.isLoopback(canonical: HostText.canonical($0)) }.withoutRepetitions
+        let found = HostAddresses.texts(of: host) ?? []
+        return found.filter { !HostAddresses.isLoopback($0) }.withoutRepetitions
     }
 
     private static func isHost(_ text: String) -> Bool {
         if IPText.bytes(of: text) != nil { return true }
-        let isPlain = text.utf8.allSatisfy { byte in
-            let character = Character(Unicode.Scalar(byte))
-            return character.isASCII
-                && (character.isLetter || character.isNumber || "-._".contains(character))
+        let isPlain = text.allSatisfy {
+            $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0))
         }
         return isPlain && text.first.map { $0 != "-" && $0 != "." } == true && text.count < 254
     }
