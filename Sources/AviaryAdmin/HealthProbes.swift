@@ -12,11 +12,6 @@ struct HealthProbes: Sendable {
     let heartbeat: Heartbeat
     private let pod = PodReadiness.source.get()
 
-    init(monitor: Monitor, heartbeat: Heartbeat) {
-        self.monitor = monitor
-        self.heartbeat = heartbeat
-    }
-
     var live: AdminResponse {
         heartbeat.isAlive
             ? .text("alive\n")

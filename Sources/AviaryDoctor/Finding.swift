@@ -1,6 +1,6 @@
 /// A current or imminent problem of an ensemble, with advice for fixing it.
 package struct Finding: Sendable, Hashable {
-    package enum Severity: Sendable, Hashable, CaseIterable, Comparable {
+    package enum Severity: Sendable, Hashable, Comparable {
         /// Data or service is at risk now.
         case serious
         /// Data or service will be at risk.

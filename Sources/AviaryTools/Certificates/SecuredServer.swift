@@ -1,8 +1,6 @@
 import AviaryCommandLine
 import AviaryConfiguration
-import AviarySockets
 import AviaryTLS
-import NIOCore
 import Zab
 
 /// A server that `aviary init` configures, or issues certificates for.
