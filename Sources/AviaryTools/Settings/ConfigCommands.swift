@@ -87,7 +87,10 @@ struct SetConfigCommand: AsyncParsableCommand {
         let outcome = try await EnsembleSettingsEditor.run(connection) { editor in
             try await editor.checkPermission()
             try editor.checkSupport()
-            try Self.checkQuotas(in: wanted, editor)
+            if wanted["enforceQuota"]?.lowercased() == "false" {
+                try editor.members(defining: "enforceQuota").refuseIfAny(
+                    whoseFile: "sets enforceQuota")
+            }
             try await editor.checkRecognizes(wanted.tenants.compactMap(\.identity))
 
             return try await editor.change { settings in
@@ -118,17 +121,6 @@ struct SetConfigCommand: AsyncParsableCommand {
             throw ValidationError(SettingsChange.unblockingAdvice)
         }
         return wanted
-    }
-
-    private static func checkQuotas(in wanted: EnsembleSettings, _ editor: EnsembleSettingsEditor)
-        throws
-    {
-        let enforcing = editor.members(defining: "enforceQuota")
-        guard wanted["enforceQuota"]?.lowercased() == "false", !enforcing.isEmpty else { return }
-        throw EnsembleSettingsEditor.Refusal(
-            description:
-                "enforceQuota holds while zoo.cfg of \(enforcing.names) sets it; remove it "
-                + "there, and run `aviary reload`")
     }
 
     /// Explains why one key of a file's tenant or grant cannot be changed on its own.
@@ -203,7 +195,7 @@ struct UnsetConfigCommand: AsyncParsableCommand {
             // A leader that ignores the node may have stored any key, which must be removable.
             let stored = try await editor.read()
             for key in wholeKeys where stored[key] == nil { try Self.checkAbsent(key, editor) }
-            for identity in unblocked { try Self.checkFilesAdmit(identity, editor) }
+            for identity in unblocked { try editor.checkFilesAdmit(identity) }
 
             return try await editor.change { settings in
                 for identity in unblocked {
@@ -222,18 +214,6 @@ struct UnsetConfigCommand: AsyncParsableCommand {
         try SettingsChange(keys: Set(changed).sorted(), outcome: outcome).print(asJSON: json)
     }
 
-    private static func checkFilesAdmit(_ identity: String, _ editor: EnsembleSettingsEditor) throws
-    {
-        let blocking = editor.members.filter {
-            $0.report?.file.blockedIdentities.contains(identity) == true
-        }
-        if blocking.isEmpty { return }
-        throw EnsembleSettingsEditor.Refusal(
-            description:
-                "zoo.cfg of \(blocking.names) blocks \(identity); remove it there, and run "
-                + "`aviary reload`")
-    }
-
     /// Refuses a key that is not in the node, if success would suggest that it no longer holds.
     private static func checkAbsent(_ key: String, _ editor: EnsembleSettingsEditor) throws {
         guard EnsembleSettings.allows(key) else { throw UsageError(SettingsChange.foreignKey(key)) }
@@ -243,10 +223,7 @@ struct UnsetConfigCommand: AsyncParsableCommand {
         }
 
         let defining = editor.members.filter { $0.report?.file[key] != nil }
-        if defining.isEmpty { return }
-        throw EnsembleSettingsEditor.Refusal(
-            description: "\(key) comes from zoo.cfg of \(defining.names); remove it there, and run "
-                + "`aviary reload`")
+        try defining.refuseIfAny(whoseFile: "sets \(key)")
     }
 }
 

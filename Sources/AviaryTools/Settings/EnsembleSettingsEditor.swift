@@ -97,6 +97,11 @@ struct EnsembleSettingsEditor: Sendable {
                 + "Upgrade every member first; until then, write the keys into each zoo.cfg")
     }
 
+    func checkFilesAdmit(_ identity: String) throws {
+        try members.filter { $0.report?.file.blockedIdentities.contains(identity) == true }
+            .refuseIfAny(whoseFile: "has \(identity) in blockedIdentities")
+    }
+
     static let saslAdvice =
         "add authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider to every "
         + "zoo.cfg, and restart the members one at a time"

@@ -61,6 +61,16 @@ extension [SettingsMember] {
     /// A standalone server has the id 0, as in `conf`.
     var ids: [ServerID] { map { $0.id ?? ServerID(0) } }
 
+    /// Refuses a change that these members' files would undo, unless there are no such members.
+    ///
+    /// - Parameter conflict: a phrase that follows the file's name, such as "sets enforceQuota".
+    func refuseIfAny(whoseFile conflict: String) throws {
+        if isEmpty { return }
+        throw EnsembleSettingsEditor.Refusal(
+            description: "the zoo.cfg of \(names) \(conflict); remove those lines, run "
+                + "`aviary reload`, and repeat this command. Nothing was changed")
+    }
+
     /// The members on which the node's settings may not be in force.
     var json: JSONObject {
         let unknown = filter { !$0.isKnown && !$0.ignoresNode }

@@ -114,11 +114,6 @@ struct RemoveTenantCommand: AsyncParsableCommand {
                 $0.name == entry.name.key || identity != nil && $0.identity == identity
             }
         }
-        if defining.isEmpty { return }
-
-        throw EnsembleSettingsEditor.Refusal(
-            description:
-                "the zoo.cfg of \(defining.names) defines the tenant \(entry.name); remove "
-                + "those lines, run aviary reload, and repeat this command. Nothing was changed")
+        try defining.refuseIfAny(whoseFile: "defines the tenant \(entry.name)")
     }
 }

@@ -168,32 +168,19 @@ struct TenantAddition {
 
     /// Refuses what a member's `zoo.cfg` would undo, and what would silently override that file.
     private func checkFiles() throws {
-        func refuse(_ what: String, in members: [SettingsMember]) throws {
-            if members.isEmpty { return }
-            throw Refusal(
-                description: "the zoo.cfg of \(members.names) \(what); remove those lines, and run "
-                    + "aviary reload. Nothing was changed")
-        }
-
-        try refuse(
-            "has \(identity.settingText) in blockedIdentities",
-            in: editor.members.filter {
-                $0.report?.file.blockedIdentities.contains(identity.settingText) == true
-            })
+        try editor.checkFilesAdmit(identity.settingText)
         if command.feed != nil {
-            try refuse(
-                "has the grant feed.\(name.key)", in: editor.members(defining: entry.grantPrefix))
+            try editor.members(defining: entry.grantPrefix)
+                .refuseIfAny(whoseFile: "has the grant feed.\(name.key)")
         }
 
         guard isNew else { return }
-        try refuse(
-            "has \(identity.settingText) as a tenant of another name",
-            in: editor.members.filter { $0.fileTenants.contains(where: isTwin) })
-        try refuse(
-            "has the tenant \(name.key) with another identity",
-            in: editor.members.filter { member in
-                member.fileTenants.contains { $0.name == name.key && $0.identity != identity }
-            })
+        try editor.members.filter { $0.fileTenants.contains(where: isTwin) }
+            .refuseIfAny(whoseFile: "has \(identity.settingText) as a tenant of another name")
+        let namesakes = editor.members.filter { member in
+            member.fileTenants.contains { $0.name == name.key && $0.identity != identity }
+        }
+        try namesakes.refuseIfAny(whoseFile: "has the tenant \(name.key) with another identity")
     }
 
     private func isTwin(_ tenant: Tenant) -> Bool {
