@@ -88,7 +88,7 @@ extension DoctorCheck {
             (
                 needsOnlyLeader && member.now.mode != .leader ? .soon : .serious,
                 "\(member.name) ignores the ensemble's settings, and enforces only those in its own zoo.cfg.",
-                "Run it on Aviary 2.0 or later. If you are going back to an earlier release, paste the output of aviary config show into each zoo.cfg, and go on with the other members; see upgrade.md."
+                "Run it on Aviary 2.0 or later. If you are going back to an earlier release, paste the output of aviary config show into each zoo.cfg, and continue with the other members; see docs/upgrade.md."
             )
         }
 

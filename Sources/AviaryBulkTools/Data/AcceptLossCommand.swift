@@ -10,7 +10,7 @@ import Zab
 struct AcceptLossCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "accept-loss",
-        abstract: "Let a waiting ensemble go on without absent voters, and keep its members.",
+        abstract: "Let a waiting ensemble continue without absent voters, and keep its members.",
         discussion: """
             Use this if a majority of the voters runs, but waits because some have lost their data, \
             and the absent voters cannot return with theirs. Acknowledged writes that only those \

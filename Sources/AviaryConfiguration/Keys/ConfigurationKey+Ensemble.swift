@@ -156,7 +156,7 @@ extension ConfigurationKey {
             .refused(
                 "lets a minority decide when a file says so, which Aviary does not do; take the "
                     + "line out, and run three members or more"),
-            "A file that lets one of two servers go on alone.")
+            "A file that lets one of two servers continue alone.")
         ConfigurationKey(
             "leader.maxTimeToWaitForEpoch", .none("a leader gives up by itself", unless: "-1"),
             "How long a new leader waits for its followers.", default: "-1")

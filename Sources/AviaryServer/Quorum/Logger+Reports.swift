@@ -32,7 +32,7 @@ extension Logger {
         case .foundedWithout(let servers):
             warning(
                 """
-                founding an ensemble without having heard from all voters; if one of them has data, \
+                bootstrapping an ensemble without having heard from all voters; if one of them has data, \
                 it will refuse to join and log an error
                 """,
                 metadata: ["servers": "\(servers.text)"])

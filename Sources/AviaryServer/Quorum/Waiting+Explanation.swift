@@ -30,7 +30,7 @@ extension QuorumPeer.Waiting {
         case .founding(let absent, let until?):
             let seconds = max(0, until.milliseconds - now.milliseconds + 999) / 1000
             return
-                "no reachable voter has data; waiting for \(absent.named) before founding an ensemble. "
+                "no reachable voter has data; waiting for \(absent.named) before bootstrapping an ensemble. "
                 + (seconds > 0
                     ? "In \(seconds) s a quorum is enough; foundingWait sets that time"
                     : "A quorum is enough")

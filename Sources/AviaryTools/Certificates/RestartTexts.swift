@@ -18,7 +18,7 @@ struct RestartTexts {
         \(files)
 
         Each step changes the `zoo.cfg` of every server, and ends with a restart. If a file already has one of the keys,
-        replace that line. Restart one server after the other, the leader last, and go on when `aviary status` says that
+        replace that line. Restart one server after the other, the leader last, and continue when `aviary status` says that
         it serves. Go to the next step when all servers have completed the previous one.
 
         ## Step 1: every server can speak TLS

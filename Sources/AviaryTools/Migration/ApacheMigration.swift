@@ -144,7 +144,7 @@ package struct ApacheMigration: ParsableArguments {
             plan.report.add(
                 commandLine == nil ? .errors : .lost, "the check after the swap",
                 "Apache's server is not serving, or cannot be reached; has its port in zoo.cfg changed since it started? "
-                    + "For another port or TLS, pass --server, --ca and --cert. With --command-line, the move goes on unchecked"
+                    + "For another port or TLS, pass --server, --ca and --cert. With --command-line, the move continues unchecked"
             )
             return nil
         }

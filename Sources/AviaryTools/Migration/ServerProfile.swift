@@ -79,7 +79,7 @@ struct ServerProfile {
         }
         guard var last = await probe.ask("srvr").flatMap(ServerFacts.init(status:)) else {
             throw UsageError(
-                "the server at \(host) has stopped answering; look at its log before you go on")
+                "the server at \(host) has stopped answering; look at its log before you continue")
         }
         last.sockets = facts.sockets
         finalFacts = last

@@ -29,7 +29,7 @@ struct Shop {
         do {
             try await ServiceGroup(configuration: group).run()
         } catch {
-            logger.error("cannot go on", metadata: ["error": "\(error)"])
+            logger.error("cannot continue", metadata: ["error": "\(error)"])
             exit(1)
         }
     }

@@ -11,7 +11,7 @@ FIRST_LARGE_EPOCH = 10_000
 # An election that fails and is repeated after `initLimit` takes less. Only a member that never votes takes more.
 LONGEST_ELECTION_SECONDS = 10.0
 REMEDY = 'aviary data set-aside'
-WARNINGS = re.compile('acknowledged writes after it are lost|founding an ensemble without having heard')
+WARNINGS = re.compile('acknowledged writes after it are lost|(?:founding|bootstrapping) an ensemble without having heard')
 LONGEST_ADVICE_SECONDS = 5.0
 MOST_SHOWN = 5
 

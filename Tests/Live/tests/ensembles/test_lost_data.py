@@ -265,7 +265,7 @@ class Founding(SecuredCase):
         kill(*pair)
         self.configure(pair, self.hosts, "initLimit=30000", "foundingWait=500")
         leader, _ = self.start(*pair)
-        leader.wait_for_log("founding an ensemble without having heard from all voters")
+        leader.wait_for_log("bootstrapping an ensemble without having heard from all voters")
         written = leader.write()
         self.configure(self.hosts[2:], self.hosts)
         self.start(self.hosts[2])
