@@ -85,9 +85,12 @@ extension SASLPolicy {
     }
 
     static func makeNonce() -> [UInt8] {
+        // Each random number costs a system call, so all of its bytes are used.
+        let words = (0..<4).map { _ in UInt64.random(in: 0...UInt64.max) }
         let nonceBytes = 30
-        var generator = SystemRandomNumberGenerator()
-        let random = (0..<nonceBytes).map { _ in UInt8.random(in: 0...255, using: &generator) }
+        let random = (0..<nonceBytes).map {
+            UInt8(truncatingIfNeeded: words[$0 / 8] >> ($0 % 8 * 8))
+        }
         return Base64.encode(random).bytes
     }
 }
