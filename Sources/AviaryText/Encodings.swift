@@ -9,8 +9,9 @@ package enum Base64 {
 
     /// Decodes the text; nil if it is not valid, padded base64.
     package static func decode(_ text: String) -> [UInt8]? {
-        // Foundation accepts surplus padding, and reads `====` as a zero byte.
-        guard text.utf8.count.isMultiple(of: 4), !text.hasSuffix("===") else { return nil }
+        // Foundation accepts surplus padding, and digits after it: it reads `====` and `AA=A` as data.
+        let padding = text.utf8.drop { $0 != UInt8(ascii: "=") }
+        guard text.utf8.count.isMultiple(of: 4), "==".utf8.starts(with: padding) else { return nil }
         return Data(base64Encoded: text).map { Array($0) }
     }
 }

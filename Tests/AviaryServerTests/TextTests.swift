@@ -18,7 +18,9 @@ struct TextTests {
         #expect(Base64.decode(encoded) == Array(plain.utf8))
     }
 
-    @Test(arguments: ["Zg", "Zg=", "====", "Zm9v=", "Zm9v====", "Zg==Zg==", "Zm8=\n", "-_-_"])
+    @Test(arguments: [
+        "Zg", "Zg=", "====", "Zm9v=", "Zm9v====", "Zg==Zg==", "AA=A", "Zm8=\n", "-_-_",
+    ])
     func `base64 with wrong padding or other characters is refused`(text: String) {
         #expect(Base64.decode(text) == nil)
     }
