@@ -1,7 +1,9 @@
 import AviaryCommandLine
 import AviaryLoad
+import TestSupport
 import Testing
 
+@Suite(.unit)
 struct JSONObjectTests {
     @Test func `a nil field is left out unless it is marked as null`() {
         let missing: Int? = nil

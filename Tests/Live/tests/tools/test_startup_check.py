@@ -253,7 +253,7 @@ class UnresolvedFlags(ToolCase):
         (server.data / "version-2/served").unlink()
         self.assertEqual([1, 1], [restart(), restart()])
         doctor = self.run_tool("doctor", server.hosts, "--only", "unresolved-flags", "--seconds", "0", "--json")
-        self.assertRegex(doctor.stdout, "serious.*acceptUnresolvedFlags")
+        self.assertRegex(doctor.stdout, 'acceptUnresolvedFlags.*"severity":"serious"')
         server.kill()
         shutil.rmtree(server.data / "version-2")
         self.assertIn("acceptUnresolvedFlags", self.run_tool("config", "check", server.configuration).stderr)
