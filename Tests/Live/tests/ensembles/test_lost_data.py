@@ -260,7 +260,7 @@ class Founding(SecuredCase):
         pair = self.hosts[:2]
         self.configure(pair, self.hosts, "initLimit=30000")
         self.spawn(*pair)
-        self.assert_explain(pair, "waiting for server 3 before founding", "foundingWait")
+        self.assert_explain(pair, "waiting for server 3 before bootstrapping", "foundingWait")
         self.assertLessEqual(int(re.search(r"In (\d+) s", pair[0].log_text())[1]), 10)
         kill(*pair)
         self.configure(pair, self.hosts, "initLimit=30000", "foundingWait=500")
