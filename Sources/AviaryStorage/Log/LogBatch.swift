@@ -20,6 +20,14 @@ struct LogBatch: Sendable {
 
     var byteCount: Int { copied.readableBytes + sharedBytes }
 
+    mutating func append(_ run: ProposalRun) {
+        if run.byteCount >= run.count * Self.sharedByteCount {
+            for proposal in run { append(sharing: proposal.bytes) }
+        } else {
+            run.forEachEntry { _, payload in append(copying: payload) }
+        }
+    }
+
     @inline(__always)
     mutating func append(copying payload: RawSpan) {
         let checksum = Adler32.checksum(payload)
@@ -30,7 +38,7 @@ struct LogBatch: Sendable {
         }
     }
 
-    mutating func append(sharing payload: ByteBuffer) {
+    private mutating func append(sharing payload: ByteBuffer) {
         copied.writeInteger(Adler32.checksum(payload.readableBytesSpan))
         copied.writeInteger(Int32(payload.readableBytes))
         shared.append((copied.readableBytes, payload))

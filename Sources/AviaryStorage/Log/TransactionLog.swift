@@ -66,14 +66,12 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
     }
 
     /// Like `append(zxid:payload:)` for each proposal.
+    ///
+    /// - Precondition: the run is not empty.
     package mutating func append(_ run: ProposalRun) {
-        guard run.byteCount >= run.count * LogBatch.sharedByteCount else {
-            return run.forEachEntry { append(zxid: $0, payload: $1) }
-        }
-        for proposal in run {
-            advance(to: proposal.zxid)
-            pending.append(sharing: proposal.bytes)
-        }
+        advance(to: run.first)
+        lastZxid = run.last
+        pending.append(run)
     }
 
     private mutating func advance(to zxid: Zxid) {
