@@ -69,6 +69,7 @@ nav:
       - benchmarks.md
       - benchmarks/tables.md
       - repository/Benchmarks/README.md
+      - repository/Benchmarks/Features.md
       - repository/CHANGELOG.md
       - repository/SECURITY.md
   - Swift libraries:
