@@ -112,8 +112,8 @@ package struct Diagnosis: Sendable {
                 words.contains(where: member.now.failedWords.contains)
                     ? "It timed out, or was in an election; try again."
                     : isRelayed
-                        ? "Add its client address to --server, or these words to every 4lw.commands.whitelist."
-                        : "Add these words to its 4lw.commands.whitelist. An Aviary server also answers them for an administrator."
+                        ? "Add its client address to --server, or these four letter words to every 4lw.commands.whitelist."
+                        : "Add these four letter words to its 4lw.commands.whitelist. An Aviary server also answers them for an administrator."
             )
         }
     }

@@ -153,7 +153,7 @@ package final class Simulator {
         performOrQueue(next)
         for index in feedCheckers.indices { feedCheckers[index].act(in: self) }
         if eventCount > Self.maximumEvents {
-            fail(.liveness, "it goes on for ever without getting anywhere")
+            fail(.liveness, "the run continues for ever without progress")
         }
     }
 

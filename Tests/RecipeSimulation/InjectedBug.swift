@@ -1,19 +1,19 @@
-/// What is done wrong on purpose, to see that it is found.
+/// A deliberate bug, which shows that the simulation detects it.
 enum InjectedBug: String, CaseIterable {
-    /// The server tells nobody of what they watch.
+    /// The server sends no watch events.
     case losesEvents = "loses-events"
-    /// Whoever is woken up takes the lock without another look.
+    /// A waiter that is woken takes the lock without checking that it is first in the queue.
     case looksOnce = "looks-once"
-    /// Whoever comes first when the lock is free has it.
+    /// The lock has no queue: the first client to try while it is free gets it.
     case hasNoLine = "has-no-line"
-    /// Whoever gives up waiting leaves its node.
+    /// A client that stops waiting does not delete its lock node.
     case leavesNode = "leaves-node"
-    /// Whoever has the lock believes that it keeps it, whatever becomes of its session.
+    /// The holder assumes that it still has the lock after its session is lost.
     case trustsSession = "trusts-session"
-    /// A double barrier lets members in before the last has come.
+    /// A double barrier lets members in before the last one has arrived.
     case countsShort = "counts-short"
     /// Members leave a double barrier before their work is done.
     case leavesEarly = "leaves-early"
-    /// A transaction changes what was read before it.
+    /// A transaction updates a value that was read before the transaction began.
     case readsBefore = "reads-before"
 }

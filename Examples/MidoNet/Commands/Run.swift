@@ -26,7 +26,8 @@ struct Run: AsyncParsableCommand {
 
     @Option(
         help:
-            "For how many seconds it goes on without the ensemble; by default the session timeout.")
+            "For how many seconds it continues without the ensemble; by default the session timeout."
+    )
     var grace: Double?
 
     @Option(

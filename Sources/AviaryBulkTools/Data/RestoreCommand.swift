@@ -29,7 +29,7 @@ struct RestoreCommand: ParsableCommand {
             before its newest snapshot. Apache's snapshots are fuzzy: if one holds transactions after \
             the target, an older one is needed.
 
-            All sessions end, with their ephemeral nodes, so that no client goes on with a lock that \
+            All sessions end, with their ephemeral nodes, so that no client continues with a lock that \
             the backup lacks. --no-drop-ephemerals keeps them for a move that loses no write, and \
             --keep-zxid for inspection. For such a move, stop the servers first, and restore from \
             the dataDir of the last leader. A subtree never keeps sessions, and the new parents \

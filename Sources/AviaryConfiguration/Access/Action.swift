@@ -13,7 +13,8 @@ package enum Action: CaseIterable, Sendable {
         case anyone
         case whitelist = "anyone, if whitelisted"
         /// Anyone if there is no whitelist, or if it has the word.
-        case unlessUnlisted = "administrators; anyone, unless a whitelist lacks the word"
+        case unlessUnlisted =
+            "administrators; anyone, unless a whitelist lacks the four letter word"
         /// Those who could open a session. ACLs apply.
         case clients = "clients and administrators"
         /// Anyone if the word is whitelisted; without a whitelist, callers on loopback.
@@ -61,7 +62,9 @@ package enum Action: CaseIterable, Sendable {
                 title: "monitoring and logging in", callers: .anyone, commands: ["status"],
                 words: ["srvr", "wait", "sasl"], routes: Self.publicRoutes)
         case .sendListedWord:
-            Row(title: "sending Apache's other words", callers: .whitelist, words: Self.listedWords)
+            Row(
+                title: "sending Apache's other four letter words", callers: .whitelist,
+                words: Self.listedWords)
         // A digest can confirm a guess at a value that an ACL hides.
         case .seeDigests:
             Row(
@@ -164,7 +167,7 @@ package enum Action: CaseIterable, Sendable {
                 "| \(row.title) | \(row.callers.rawValue) | \(cells.joined(separator: " | ")) |\n"
         }
         return
-            "| action | who | commands | words | routes | turned off by |\n|---|---|---|---|---|---|\n"
+            "| action | who | commands | four letter words | routes | turned off by |\n|---|---|---|---|---|---|\n"
             + lines.joined()
     }
 }

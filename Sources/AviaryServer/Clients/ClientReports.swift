@@ -128,7 +128,8 @@ extension ConnectionEnd {
         case .wrongPassword: "wrong session password"
         case .http: "HTTP"
         case .tls: "TLS"
-        case .lengthOutOfBounds, .longMultiRead: unknownWord == nil ? "len error" : "unknown word"
+        case .lengthOutOfBounds, .longMultiRead:
+            unknownWord == nil ? "len error" : "unknown four letter word"
         case .malformed: "malformed request"
         case .unknownRequest: "unknown request type"
         case .largeRequests: "too many large requests"

@@ -39,7 +39,7 @@ extension Logger {
         case .writesMayBeLost(let last, let servers):
             error(
                 """
-                a quorum of the voters has missing or possibly incomplete data; going on with the best \
+                a quorum of the voters has missing or possibly incomplete data; continuing with the best \
                 log that is left. If they were members before, any acknowledged writes after it are lost
                 """,
                 metadata: ["last": "\(last)", "servers": "\(servers.text)"])

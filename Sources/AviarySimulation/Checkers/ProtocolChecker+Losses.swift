@@ -173,7 +173,7 @@ extension ProtocolChecker {
         {
             fail(
                 .committedSurvives,
-                "\(id) knows \(zxid(known)) to be committed, and goes on from \(zxid(end)) without it"
+                "\(id) knows \(zxid(known)) to be committed, and continues from \(zxid(end)) without it"
             )
         }
         guard voters.contains(member), !hadRollback else { return }
@@ -181,7 +181,7 @@ extension ProtocolChecker {
         where !ledger.holds(end, committed) {
             fail(
                 .committedSurvives,
-                "\(id) has \(zxid(committed)), which was committed before disks were lost, and goes on"
+                "\(id) has \(zxid(committed)), which was committed before disks were lost, and continues"
                     + " from \(zxid(end)) without it")
         }
     }

@@ -64,7 +64,9 @@ extension Simulator {
         }
         for index in others
         where leader != nil && !checker.mayHaveForked && !isForeign(index, to: kept) {
-            fail(.liveness, "\(members[index].id) stays out of its own history")
+            fail(
+                .liveness, "\(members[index].id) does not join an ensemble that has its own history"
+            )
         }
         let unusable = leader == nil && members[kept].server?.state.repair != nil ? [kept] : []
         let foreign = waiting.filter { hasForeignList($0, beside: kept) }

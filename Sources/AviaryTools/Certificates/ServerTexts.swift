@@ -111,7 +111,8 @@ struct ServerTexts {
                 """
         }
         return """
-            # Every client may send these words. hash is left out, because its digests could confirm a guessed value.
+            # Every client may send these four letter words.
+            # hash is left out, because its digests could confirm a guessed value.
             4lw.commands.whitelist=srvr,ruok,mntr,conf,cons,dirs,load
             """
     }

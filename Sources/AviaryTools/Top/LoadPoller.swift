@@ -45,7 +45,9 @@ struct LoadPoller: Sendable {
             guard server.facts.now.version?.isAviary != false else {
                 return (
                     server.facts.name,
-                    .problem("runs Apache ZooKeeper; its word cons lists each client's requests")
+                    .problem(
+                        "runs Apache ZooKeeper; its four letter word cons lists each client's requests"
+                    )
                 )
             }
             let answer = await probe.load(of: server.endpoint, seconds: seconds)

@@ -68,7 +68,7 @@ function diagnosis({findings, silent, skipped, examined, unexamined}) {
         ...findings.map(({severity, problem, advice}) => finding(severity, problem, advice)),
         ...unexamined.map((problem) => finding('unknown', problem)),
         h('p', {class: 'dim summary'}, summary, rest,
-            unexamined.length > 0 && ' Members answer only the words in their 4lw.commands.whitelist.',
+            unexamined.length > 0 && ' Members answer only the four letter words in their 4lw.commands.whitelist.',
             (rest || unexamined.length > 0) && ' Run aviary doctor for the rest.')];
 }
 

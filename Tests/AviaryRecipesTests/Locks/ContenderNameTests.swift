@@ -4,7 +4,7 @@ import Testing
 
 @testable import AviaryRecipes
 
-/// Whom a name in a lock's line stands for.
+/// The client that owns a lock node.
 @Suite(.sessions)
 struct ContenderNameTests {
     @Test(

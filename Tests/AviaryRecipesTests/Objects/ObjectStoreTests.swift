@@ -179,7 +179,7 @@ struct ObjectStoreTests {
             try await store.transaction { try await $0.delete(Network.self, "n") }
             try await following
             let names = seen.value
-            // Who is slow may miss one, and never goes back.
+            // A slow reader may skip values, but sees them in order.
             #expect(names.count > 1 && names == names.sorted())
         }
     }

@@ -164,7 +164,7 @@ groups:
           summary: "{{ $labels.instance }} cannot write its log: writes wait, and a member soon leaves the quorum."
           description: >-
             The disk is full, or fails; the server's log says which. Enlarge it, or see "A full disk" in operate.md.
-            The server goes on by itself.
+            The server continues by itself.
 
       - alert: AviaryDataDirNotWritable
         expr: aviary_data_dir_writable == 0 or (aviary_log_dir_writable == 0 unless aviary_log_writable == 0)

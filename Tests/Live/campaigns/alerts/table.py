@@ -42,7 +42,7 @@ ROWS = [
     Row(faults.two_leaders, "split-brain:", ("ZooKeeperTwoLeaders", NO_SPARE), "operate.md#two-leaders", panels=(3, 1)),
     Row(faults.pod_without_vote, "no-redundancy:", ("ZooKeeperVotersDiffer",), "operate.md#pods-and-voters-differ"),
     Row(faults.two_lost_disks, "lost-writes:", ("AviaryPossibleDataLoss",),
-        "operate.md#a-report-of-possible-data-loss", "going on with the best log"),
+        "operate.md#a-report-of-possible-data-loss", "continuing with the best log"),
     Row(faults.slow_disk, "slow-disk:", ("ZooKeeperSlowDisk",), "operate.md#a-slow-disk"),
     Row(faults.overload, "overload:", ("ZooKeeperOverload", "ZooKeeperSlowDisk"), "monitor.md#who-causes-the-load"),
     Row(faults.hung_log_disk, "stalled-writes: .*the disk is hung", ("AviaryLogNotWritable", NO_SPARE),

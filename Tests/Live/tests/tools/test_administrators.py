@@ -184,7 +184,7 @@ class Sites(SiteCase):
         return standing in {
             "anyone": ("stranger", "client", "grantee", "administrator"),
             "anyone, if whitelisted": (),
-            "administrators; anyone, unless a whitelist lacks the word": ("administrator",),
+            "administrators; anyone, unless a whitelist lacks the four letter word": ("administrator",),
             "clients and administrators": ("client", "grantee", "administrator"),
             "administrators and monitors": ("administrator",),
             "administrators and grantees": ("grantee", "only a grantee", "administrator"),
