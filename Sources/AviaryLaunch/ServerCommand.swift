@@ -30,7 +30,7 @@ package struct ServerCommand: AsyncParsableCommand {
             means without a start, run: aviary config check zoo.cfg
 
             SIGHUP or aviary reload applies the file's administrators, tenants, grants of the feed, \
-            acl.inherit, enforceQuota, blockedIdentities and minimumLogLevel.
+            admin.nodeAccess, acl.inherit, enforceQuota, blockedIdentities and minimumLogLevel.
             """)
 
     @OptionGroup var source: ConfigurationSource

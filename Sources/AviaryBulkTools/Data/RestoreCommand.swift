@@ -19,8 +19,9 @@ struct RestoreCommand: ParsableCommand {
             restore nodes into a running ensemble, use `aviary data restore-subtree`.
 
             A server rejects clients that have seen later transactions than it has, so the restored \
-            data starts a new epoch, derived from the time. To restore several members, give each the \
-            --epoch that the first one printed. --keep-zxid is for data that is only inspected.
+            data starts a new epoch, derived from the time. To restore several members, give all the \
+            same --epoch: the highest that --dry-run printed on any of them. --keep-zxid is for data that \
+            is only inspected.
 
             --to-time selects the state before the first transaction, in zxid order, with a later \
             time. A time after the backup restores all of it, with a warning. \
