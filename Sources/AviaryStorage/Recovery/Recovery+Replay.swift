@@ -183,7 +183,8 @@ extension Recovery {
         throw StorageError(
             .missing,
             "the logs in \(files.directory) end at \(last), but \(committed) was committed; check that "
-                + "dataLogDir is right and its disk mounted")
+                + "dataLogDir is right and its disk mounted. If the only voter has lost its log, restore a "
+                + "backup, or give up those writes with aviary data repair")
     }
 
     // MARK: Repairing the last log

@@ -130,9 +130,11 @@ package struct MemberStartup: Sendable {
         recovered.summary = try LineageFile.load(last: .zero, in: files)
         recovered.history = try HistoryFile.load(in: files)
         var checked = settings.recovery
-        if hasPeers, settings.checksLineage { checked.summary = recovered.summary }
+        if settings.checksLineage { checked.summary = recovered.summary }
         checked.trustsEmptyDatabase = settings.bootstrap.emptyDisk != .lost
-        if checked.summary != nil, let epoch = try EpochFiles.epoch(EpochFiles.current, in: files) {
+        if hasPeers, checked.summary != nil,
+            let epoch = try EpochFiles.epoch(EpochFiles.current, in: files)
+        {
             checked.tornBatches = TornBatch.Context(
                 currentEpoch: epoch, preallocates: settings.preallocates)
         }

@@ -134,6 +134,44 @@ class NewestLog(ToolCase):
         files(self.logs, "log")[-1].unlink()
         self.assert_does_not_start()
 
+    def serve_as_only_voter(self):
+        """Leaves /old in the log of one epoch, and /new in that of the next."""
+        self.server = harness.Server(("standaloneEnabled=false", "initLimit=10", "syncLimit=5",
+                                      f"server.1=127.0.0.1:{harness.free_port()}:{harness.free_port()}"))
+        self.addCleanup(self.server.stop)
+        self.server.data.mkdir(parents=True, exist_ok=True)
+        (self.server.data / "myid").write_text("1")
+        for path in ("/old", "/new"):
+            create(self.server.start(), path)
+            self.server.terminate()
+        return files(self.server.data, "log")
+
+    def test_its_loss_stops_the_only_voter_until_a_repair(self):
+        self.serve_as_only_voter()[-1].unlink()
+        self.assert_does_not_start()
+        self.assertTrue(self.value("data", "repair", self.server.configuration)["repaired"])
+        self.assert_serves("old")
+
+    def test_the_only_voter_notices_a_lost_log_between_two_epochs(self):
+        second = self.serve_as_only_voter()[-1]
+        create(self.server.start(), "/newest")
+        self.server.kill()
+        away = second.rename(self.server.directory / "away")
+        with self.assertRaisesRegex(harness.StartRefused, "missing"):
+            self.server.start()
+        away.rename(second)
+        self.assert_serves("old", "new", "newest")
+
+    def test_the_only_voter_starts_after_each_kill_and_after_a_time_as_a_standalone_server(self):
+        self.serve_as_only_voter()
+        as_voter = self.server.configuration.read_text()
+        for path, text in (("/voter", as_voter), ("/alone", as_voter.replace("Enabled=false", "Enabled=true"))):
+            self.server.configuration.write_text(text)
+            create(self.server.start(), path)
+            self.server.kill()
+        self.server.configuration.write_text(as_voter)
+        self.assert_serves("old", "new", "voter", "alone")
+
     def test_a_repair_needs_no_log_directory(self):
         server = self.serve(logs=self.folder / "logs")
         shutil.rmtree(self.logs)
