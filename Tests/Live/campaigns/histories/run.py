@@ -186,6 +186,9 @@ class Run:
 
 
 def checksums(member):
-    """Of each file of a member, without the space reserved at the end of a log."""
+    """Of each file of a member, without the space reserved at the end of a log.
+
+    `newest-log` is left out: it has no data, and a standalone server deletes it when it starts as a member.
+    """
     return {path.name: zlib.crc32(path.read_bytes().rstrip(b'\0'))
-            for path in (member.data / 'version-2').glob('*')}
+            for path in (member.data / 'version-2').glob('*') if path.name != 'newest-log'}
