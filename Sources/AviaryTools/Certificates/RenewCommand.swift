@@ -53,6 +53,8 @@ struct RenewCommand: AsyncParsableCommand {
                 names.isEmpty
                 ? ensemble.certificateFiles.filter(\.isActive)
                 : try ensemble.certificateFiles(of: names)
+            try ensemble.checkNoneIsLost(beside: candidates)
+
             let known = try candidates.map { (file: $0, facts: try $0.certificate().facts) }
             let due = known.filter { all || !names.isEmpty || $0.facts.daysLeft < Self.soonDays }
             let revoked = due.map(\.file).filter { !$0.isActive }.map(\.holder).withoutRepetitions

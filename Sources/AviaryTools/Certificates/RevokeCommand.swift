@@ -86,7 +86,9 @@ struct RevokeCommand: AsyncParsableCommand {
     /// still be open.
     private func certificates(in ensemble: SecuredEnsemble) throws -> [IssuedCertificate] {
         var found = try file.map { [try IssuedCertificate.first(in: $0)] } ?? []
-        for own in try ensemble.certificateFiles(of: names) {
+        let named = try ensemble.certificateFiles(of: names)
+        try ensemble.checkNoneIsLost(beside: named)
+        for own in named {
             found += try own.replacedCertificates() + (replaced ? [] : [own.certificate()])
         }
         let issued = found.filter { certificate in

@@ -191,9 +191,8 @@ struct SecuredEnsemble {
 
     /// All certificate files, including revoked ones, with the servers' files first.
     var certificateFiles: [CertificateFile] {
-        let servers = (Files.names(in: path) ?? []).filter { !Self.isReserved($0) }.flatMap {
-            [file("server.pem", in: $0, .clients), file("member.pem", in: $0, .members)]
-        }
+        let servers = (Files.names(in: path) ?? []).filter { !Self.isReserved($0) }
+            .flatMap(serverFiles(in:))
         let clients = clients.map { file("\($0).pem", in: Self.folder(ofClient: $0), .clients) }
         return (servers + clients).filter(\.exists)
     }
@@ -219,6 +218,22 @@ struct SecuredEnsemble {
             found += own
         }
         return found.withoutRepetitions
+    }
+
+    /// Throws if a member's folder has only one of its two certificates. The server still uses the other, so a
+    /// renewal or a revocation would be only half done.
+    func checkNoneIsLost(beside files: [CertificateFile]) throws(UsageError) {
+        for holder in files.map(\.holder).withoutRepetitions
+        where Files.exists("\(path)/\(holder)/\(EnsembleCA.Side.members.trustFile)") {
+            guard let lost = serverFiles(in: holder).first(where: { !$0.exists }) else { continue }
+            throw UsageError(
+                "\(lost.path) is missing, so nothing was changed; copy it back from the server or from a backup"
+            )
+        }
+    }
+
+    private func serverFiles(in folder: String) -> [CertificateFile] {
+        [file("server.pem", in: folder, .clients), file("member.pem", in: folder, .members)]
     }
 
     private func file(_ name: String, in holder: String, _ side: EnsembleCA.Side) -> CertificateFile

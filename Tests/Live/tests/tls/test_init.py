@@ -151,11 +151,35 @@ class Renewing(InitCase):
                 self.assertEqual(0o600, stat.S_IMODE(path.stat().st_mode))
         self.findings('orders', code=0)
 
+    def test_a_member_that_has_lost_one_certificate_is_not_half_renewed_or_half_revoked(self):
+        folder = self.init('--servers', ','.join(THREE), '--clients', 'app')
+        for name in ('server.pem', 'member.pem'):
+            lost = folder / THREE[0] / name
+            away = lost.rename(self.folder / 'away')
+            before = {path: path.read_bytes() for path in folder.rglob('*.pem')}
+            for verb, *names in (('renew',), ('renew', THREE[0]), ('revoke', THREE[0])):
+                result = self.run_tool('certificates', verb, 'orders', *names, '--offline')
+                self.assertEqual(2, result.returncode, result.stdout)
+                self.assertIn(f'{THREE[0]}/{name} is missing', result.stderr)
+            self.assertEqual(before, {path: path.read_bytes() for path in folder.rglob('*.pem')})
+
+            self.ends(0, 'certificates', 'renew', 'orders', THREE[1], 'app', '--offline')
+            away.rename(lost)
+
     def test_other_directories_are_refused(self):
         self.ends(2, 'certificates', 'renew', '.')
 
 
 class Serving(InitCase):
+
+    def test_a_doctor_without_a_certificate_leaves_no_warning_in_the_log(self):
+        configuration = self.init() / 'localhost' / 'zoo.cfg'
+        self.serve(configuration)
+        self.wait_until_serving(configuration)
+        self.run_tool('doctor', f'127.0.0.1:{self.plain_port(configuration)}', '--seconds', '0')
+        log = self.folder / 'localhost.log'
+        harness.wait_until(lambda: 'before it authenticated' in log.read_text(), 30, 'the refusal in the log')
+        self.assertNotRegex(log.read_text(), 'warning.*before it authenticated')
 
     def test_a_port_with_tls_and_plaintext_is_not_said_to_need_certificates(self):
         configuration = self.init() / 'localhost' / 'zoo.cfg'
