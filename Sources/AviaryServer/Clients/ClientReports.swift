@@ -92,7 +92,7 @@ extension ConnectionEnd {
         case .roleChanged, .notServing, .readOnly, .unknownSession,
             .clientAhead(_, _, isLost: false):
             .info
-        case .blocked: .notice
+        case .blocked, .notAuthenticated: .notice
         default: unknownWord == nil ? .warning : .notice
         }
     }
