@@ -100,8 +100,9 @@ struct EnsembleStatusCommand: AsyncParsableCommand {
         } catch {
             if let view = survey.view { try print(view) }
             for server in survey.servers.map(\.facts) where server.now.isWithoutQuorum {
+                guard let problem = server.reasonNotServing else { continue }
                 let reason = server.now.waiting.map { ": \($0)" } ?? ""
-                writeToStandardError("aviary: \(server.name) has no quorum\(reason)\n")
+                writeToStandardError("aviary: \(server.name) \(problem)\(reason)\n")
             }
             throw ToolExit.unusable((error as? EnsembleRefusal)?.reason ?? "\(error)")
         }

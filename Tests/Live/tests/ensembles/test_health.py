@@ -315,6 +315,9 @@ class Health(InstalledCase):
         # Neither a TLS port without the certificates nor an HTTP port passes for a healthy server.
         for port in (SECURE_PORT, METRICS_PORT):
             self.workstation.run(f"aviary doctor {self.entry.name}:{port} --seconds 0", code=2)
+        if set(row.states) == {STALLED}:
+            status = f"aviary ensemble status {ADMIN} --server {self.entry.name}"
+            wait(lambda: "cannot write its log" in self.workstation.attempt(status).stderr, "that the cause is named")
         if marks.FULL and LOOKING not in row.states:
             harness.wait_until(lambda: "critical" in self.prometheus.fired().values(), 2 * WAIT_SECONDS, "an alert")
 
