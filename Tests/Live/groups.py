@@ -35,7 +35,7 @@ NOT_IN_CI = """administrators.Rebinding administrators.Sites.test_image administ
     member_states.AskingOneMember.test_without_* member_states.Strangers.test_a_stranger_*
     member_states.Strangers.test_without_* member_states.Strangers.test_a_member_*
     opennetvm_frames.Overload drain.Priority releases.RecordingsOf0[456]0 administrators.Rules.test_a_login_error_*
-    releases.RecordingsOf100* releases.ReleasedEnsemble.test_every_member_of_1_0_0_*
+    releases.RecordingsOf1* releases.ReleasedEnsemble.test_every_member_of_1_0_0_*
     memory_shortage.Shortage.test_a_standby_* memory_shortage.Shortage.test_uploaders_pay_*
     memory_shortage.Shortage.test_connections_that_* disk.FullDisk.test_room_is_made_*
     disk.FullDisk.test_nothing_goes_early_* disk.FullDisk.test_a_failed_snapshot_* site release_comparison.Sites

@@ -60,6 +60,9 @@ class ReleasedEnsemble(unittest.TestCase):
     def test_every_member_of_1_1_0_joins_and_serves_the_stored_tree(self):
         self.assert_serves_the_stored_tree("1.1.0")
 
+    def test_every_member_of_2_0_0_joins_and_serves_the_stored_tree(self):
+        self.assert_serves_the_stored_tree("2.0.0")
+
     def assert_serves_the_stored_tree(self, version):
         release = recordings.unpacked(version)
         ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
@@ -417,6 +420,94 @@ class RecordingsOf110(RecordingsOf100):
             self.assertEqual(rawclient.NO_AUTH, other.create("/outside").error)
             for client in (owner, other):
                 client.close_session()
+
+
+class RecordingsOf200(RecordingsOf110):
+    version = "2.0.0"
+
+    def test_a_standalone_server_does_not_start_without_its_newest_log(self):
+        self.copy("standalone")
+        (server,) = self.members(1)
+        server.configuration = server.directory / "standalone.cfg"
+        newest = max(server.data.glob("version-2/log.*"))
+        newest.unlink()
+        server.spawn()
+        self.assertNotEqual(0, server.process.wait(ensembles.LONGEST_WAIT_SECONDS))
+        self.assertIn(f"{newest.name}, the newest transaction log, is missing", server.log_text())
+
+    def test_a_server_that_ran_alone_reports_no_loss_beside_empty_voters(self):
+        self.copy("standalone")
+        grown, others = releases.Member(self.folder / "member-1-returned", 2181), self.members(2, 3)
+        for member in others:
+            member.lose_data()
+        start(grown, *others)
+        self.assert_serve(self.tree("standalone-tree.json"), grown, *others)
+        self.assertEqual(0, grown.monitored("possible_data_loss"))
+
+    def keeps_session(self, name, port):
+        """Whether the first client of this member of `lost-quorum` still finds the recorded session's node."""
+        self.copy("lost-quorum")
+        member = releases.Member(self.folder / name, port)
+        start(member)
+        client = member.client()
+        self.assertEqual(rawclient.OK, client.call(*operations.exists("/second")).error)
+        return client.call(*operations.exists("/held")).error != rawclient.NO_NODE
+
+    def test_a_loss_in_the_lineage_ends_the_sessions(self):
+        self.assertFalse(self.keeps_session("member-1", 2181))
+
+    def test_a_loss_whose_sessions_have_ended_ends_no_later_one(self):
+        self.assertTrue(self.keeps_session("member-1-served", 2181))
+
+    def test_a_recovered_quorum_ends_the_sessions(self):
+        self.assertFalse(self.keeps_session("member-2", 2182))
+
+    def test_a_loss_in_the_standalone_marker_ends_the_sessions(self):
+        self.assertFalse(self.keeps_session("member-3", 2183))
+
+    def test_a_cursor_file_is_refused_for_another_path(self):
+        self.copy("continuous-backup")
+        member, other = self.members(1, 2)
+        start(member, other)
+        with self.assertRaisesRegex(AssertionError, "saved for another path"):
+            aviary("changes", "/missed", "--once", "--cursor-file", self.folder / "cursor", "--server", member.hosts,
+                   *feed.SUPER)
+
+    def test_a_tenant_keeps_its_limits_and_its_grant_and_can_be_removed(self):
+        orders = self.isolated_orders()
+        releases.start_init(orders)
+        client = releases.tls_client(orders, "billing")
+        for kind, flags in (("ephemeral", rawclient.EPHEMERAL), ("persistent", 0)):
+            errors = [client.create(f"/billing/{kind}{n}", flags=flags).error for n in range(2)]
+            self.assertEqual([rawclient.OK, operations.QUOTA_EXCEEDED], errors, kind)
+
+        followed = aviary("changes", "/billing", "--once", "--client-dir", orders / "clients/billing")
+        self.assertIn("/billing/persistent0", followed)
+        removed = aviary("tenant", "remove", "billing", "--client-dir", orders / "clients/admin")
+        self.assertIn("Revoked 1 certificate", removed)
+
+    def test_the_stored_settings_keep_a_removed_tenant_out_without_the_revocation_list(self):
+        def is_admitted():
+            with contextlib.suppress(OSError, rawclient.Refused):
+                releases.tls_client(orders, "reports").close_session()
+                return True
+            return False
+
+        orders = self.isolated_orders()
+        for file in orders.glob("*/zoo.cfg"):
+            file.write_text(re.sub(r"(?m)^ssl\.crlFile=.*", "", file.read_text()))
+        releases.start_init(orders)
+        self.assertFalse(is_admitted())
+        aviary("config", "unset", "blockedIdentities=x509:CN=reports,O=orders",
+               "--client-dir", orders / "clients/admin")
+        harness.wait_until(is_admitted)
+
+    def test_the_revocation_list_keeps_a_removed_tenant_out_without_the_stored_settings(self):
+        self.copy("isolated")
+        releases.start_init(self.folder / "orders")
+        releases.tls_client(self.folder / "orders", "billing").close_session()
+        with self.assertRaises((ssl.SSLError, ConnectionError)):
+            releases.tls_client(self.folder / "orders", "reports")
 
 
 @only_aviary
