@@ -375,7 +375,8 @@ class Health(InstalledCase):
             return None
         ensemble, checkup = map(json.loads, self.details)
         states = {int(member["id"]): member["state"] for member in ensemble["members"]}
-        found = problems(checkup["findings"]) - EXCUSED
+        # Unlike the doctor, this visitor is no administrator, and is told that open nodes were not looked for.
+        found = problems(each for each in checkup["findings"] if "were not looked for" not in each["problem"]) - EXCUSED
         return [states[member.number] for member in self.members], found
 
     def alerts(self):
