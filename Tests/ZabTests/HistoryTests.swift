@@ -40,6 +40,50 @@ struct HistoryTests {
         }
     }
 
+    // MARK: Members that are far behind
+
+    /// The lineage of one history, in which each epoch has nine transactions.
+    private func lineage(of epochs: ClosedRange<Int64>) -> Lineage {
+        var lineage = Lineage()
+        for epoch in epochs {
+            let base = epoch == 1 ? .zero : zxid(epoch - 1, 9)
+            lineage.enter(epoch, nonce: UInt64(100 + epoch), after: base)
+        }
+        return lineage
+    }
+
+    private func summary(atEndOf epoch: Int64, storing lineage: Lineage) -> LogSummary {
+        let last = zxid(epoch, 9)
+        var recovered = QuorumPeer.Recovered(lastZxid: last)
+        (recovered.acceptedEpoch, recovered.currentEpoch) = (epoch, epoch)
+        recovered.summary = LogSummary(lineage: lineage, last: last, committed: last)
+        return PeerBench(3, recovered: recovered).peer.summary
+    }
+
+    /// The member has stored its leader's lineage, but stopped before it got the history. That
+    /// lineage is full, or began after an Apache leader's epochs.
+    @Test(arguments: [1...102, 40...42] as [ClosedRange<Int64>])
+    func `a member keeps its rank if its leader's lineage lacks its epoch`(
+        epochs: ClosedRange<Int64>
+    ) {
+        let interrupted = summary(atEndOf: 35, storing: lineage(of: epochs))
+        let behind = summary(atEndOf: 10, storing: lineage(of: 1...10))
+        let ahead = summary(atEndOf: 36, storing: lineage(of: 1...36))
+        let alike = summary(atEndOf: 20, storing: lineage(of: epochs))
+
+        #expect(interrupted.isAhead(of: behind))
+        #expect(ahead.isAhead(of: interrupted))
+        for other in [behind, ahead, alike] { #expect(!interrupted.conflicts(with: other)) }
+    }
+
+    @Test func `such a member still conflicts with a later one that lacks its writes`() {
+        let interrupted = summary(atEndOf: 35, storing: lineage(of: 1...102))
+        var forked = lineage(of: 1...30)
+        forked.enter(36, nonce: 7, after: zxid(30, 9))
+
+        #expect(interrupted.conflicts(with: summary(atEndOf: 36, storing: forked)))
+    }
+
     // MARK: Members of two histories
 
     @Test func `a voter backs no candidate with another history, regardless of its epoch`() {

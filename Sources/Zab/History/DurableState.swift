@@ -123,11 +123,9 @@ struct DurableState: Sendable {
     var summary: LogSummary {
         var summary = LogSummary(last: .zero, committed: .zero)
         if condition.standing != .damaged {
-            summary = LogSummary(lineage: lineage, last: max(.zero, appended), committed: committed)
+            summary = LogSummary(
+                lineage: lineageOfLog, last: max(.zero, appended), committed: committed)
             summary.history = historyID
-            // The log can hold part of an epoch whose leader was lost before this member entered
-            // that epoch.
-            summary.lineage.removeAll(from: max(currentEpoch, Self.epoch(of: appended)) + 1)
             // A logged entry proves that its epoch was established, even if the synchronization
             // that delivered the entry later failed.
             if appended.counter > 0 {
@@ -138,6 +136,23 @@ struct DurableState: Sendable {
         (summary.leaderVoters, summary.lostVoters) = (leaderVoters, lostVoters)
         summary.status = .init(condition.standing, isNew: isNew, incarnation: incarnation)
         return summary
+    }
+
+    /// The part of the stored lineage that this log has reached. The rest is a leader's, whose
+    /// history has not arrived.
+    private var lineageOfLog: Lineage {
+        // The log can hold part of an epoch whose leader was lost before this member entered
+        // that epoch.
+        let epoch = max(currentEpoch, Self.epoch(of: appended))
+        var reached = lineage
+        reached.removeAll(from: epoch + 1)
+
+        // Without its own epoch, this log would rank below shorter ones, and conflict with them.
+        if hasData, lineage.mayHaveForgotten(UInt32(truncatingIfNeeded: epoch)) {
+            let least = LogSummary(logEndingWith: appended, in: epoch)
+            for own in least.lineage.epochs { reached.append(own) }
+        }
+        return reached
     }
 
     /// Whether the entries that wait for this member's disk fill the history's whole budget.

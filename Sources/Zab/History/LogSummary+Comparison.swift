@@ -8,6 +8,18 @@ extension Lineage {
 
     func contains(_ epoch: UInt32) -> Bool { epochs.contains { $0.number == Int64(epoch) } }
 
+    /// Whether an epoch falls into a part of the history that this lineage does not list.
+    func mayHaveForgotten(_ epoch: UInt32) -> Bool {
+        guard !contains(epoch), let index = epochs.firstIndex(where: { $0.number > Int64(epoch) })
+        else { return false }
+        let base = epochs[index].base
+
+        // A full lineage forgets its second epoch. It is shorter again once its last epoch has
+        // been removed, but the gap still shows in the next epoch's base.
+        let hasGap = epochs.count == Self.maximumCount || base.epoch >= epoch
+        return index == 0 ? base > .zero : index == 1 && hasGap
+    }
+
     /// Whether the two lineages record different leaders for any epoch up to `last`.
     func contradicts(_ other: Lineage, upTo last: UInt32) -> Bool {
         other.epochs.contains { epoch in
@@ -183,11 +195,7 @@ extension LogSummary {
             // that leader runs Aviary.
             let maySkip = !hasTransactions || epoch.nonce == 0
             if zxid.beginsEpoch, nonce == 0, index > 0, maySkip { return true }
-            // A full lineage forgets its second epoch. It is shorter again once its last epoch has
-            // been removed, but the gap still shows in the next epoch's base.
-            let hasGap = epochs.count == Lineage.maximumCount || epoch.base.epoch >= zxid.epoch
-            let isForgotten = index == 0 ? epoch.base > .zero : index == 1 && hasGap
-            return isForgotten && (zxid.counter == 0 || zxid <= epoch.base)
+            return lineage.mayHaveForgotten(zxid.epoch) && (zxid.counter == 0 || zxid <= epoch.base)
         }
         if nonce != 0, epoch.nonce != 0, nonce != epoch.nonce { return false }
         if zxid.counter == 0 { return last >= epoch.base }
