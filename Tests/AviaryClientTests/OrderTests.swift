@@ -64,6 +64,13 @@ struct OrderTests {
         }
     }
 
+    /// Reads `/a` in a session of its own, since the writer gets no replies.
+    private func waitUntilStored(_ data: [UInt8], on servers: String) async throws {
+        try await ZooKeeper.withSession(servers) { zk in
+            try await eventually("the write is applied") { try await zk.getData("/a").data == data }
+        }
+    }
+
     @Test func `a lost reply means notDone for a read and unknown for a write`() async throws {
         try await withTestServer { server in
             let proxy = try await Proxy.start(to: server.servers)
@@ -72,15 +79,16 @@ struct OrderTests {
                 proxy.isMute.store(true, ordering: .relaxed)
                 let read = zk.submit(.getData("/a"))
                 let write = zk.submit(.setData("/a", [1]))
-                try await Task.sleep(for: .milliseconds(50))
-                proxy.cut()
-                proxy.isMute.store(false, ordering: .relaxed)
+                try await waitUntilStored([1], on: server.connectString)
+                proxy.close()
                 let lost = await failure { () throws(ClientError) in try await read.value }
                 #expect(lost?.code == .connectionLost)
                 #expect(lost?.outcome == .notDone)
                 let unknown = await failure { () throws(ClientError) in try await write.value }
                 #expect(unknown?.code == .connectionLost)
                 #expect(unknown?.outcome == .unknown)
+                proxy.isMute.store(false, ordering: .relaxed)
+                proxy.open()
                 let written = try await zk.getData("/a")
                 #expect(written.data == [1])
             }
@@ -105,7 +113,7 @@ struct OrderTests {
                         try await zk.setData("/a", [2])
                     }
                 }
-                try await Task.sleep(for: .milliseconds(50))
+                try await waitUntilStored([2], on: server.connectString)
                 write.cancel()
                 let cancelled = await write.value
                 #expect(cancelled?.code == .cancelled)
