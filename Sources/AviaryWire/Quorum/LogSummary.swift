@@ -69,8 +69,8 @@ package struct LogSummary: Hashable, Sendable {
     package var leaderVoters: [ServerID] = []
     /// The voters whose data an operator has declared lost.
     package var lostVoters: [ServerID] = []
-    /// In a vote for a candidate that is only proposed as a voter: the text of the proposed
-    /// configuration, which the receiver may lack.
+    /// The text of the proposed configuration, which the receiver may lack. It is sent in a
+    /// leader's LEADERINFO, and in a vote for a candidate that is only proposed as a voter.
     package var proposedConfiguration: ByteString?
     /// As a leader, the sender logs each move of a session, and understands `reclaim`. False with
     /// `holdConnections=false`.

@@ -251,6 +251,7 @@ extension Leader {
         var summary = durable.summary
         (summary.lineage, summary.history) = (lineage, history)
         (summary.last, summary.committed) = (lastProposed, knownCommitted)
+        summary.proposedConfiguration = durable.membership.proposed?.text
         return .leaderInfo(
             epochZxid, protocolVersion: LearnerInfo.currentProtocol, summary: summary)
     }

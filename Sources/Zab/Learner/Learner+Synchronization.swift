@@ -261,6 +261,15 @@ extension Learner {
         // The old lineage does not apply to another leader's snapshot.
         durable.join(
             leaderSummary?.lineage ?? Lineage(), history: leaderSummary?.history, into: &effects)
+
+        // A snapshot does not show that it covers an uncommitted reconfiguration. Without the list,
+        // a member that never gets NEWLEADER could lead with that history, and count only the old
+        // voters.
+        if let text = leaderSummary?.proposedConfiguration,
+            let proposed = try? EnsembleConfiguration(received: text), proposed.version <= zxid
+        {
+            durable.propose(proposed, into: &effects)
+        }
         durable.install(zxid, into: &effects)
     }
 
