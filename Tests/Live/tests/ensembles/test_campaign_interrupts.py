@@ -2,6 +2,7 @@
 import os
 import signal
 import subprocess
+import sys
 import tempfile
 import unittest
 
@@ -10,6 +11,19 @@ from harness.marks import needs_kazoo
 
 # Started in place of each server. The first one interrupts the campaign.
 INTERRUPTER = """sh -c 'mkdir "$TMPDIR/sent" && kill -INT $PPID' {cfg}"""
+
+# Runs Scripts/campaign with a campaign that is interrupted in a finalizer, where Python drops exceptions.
+INTERRUPTED_IN_FINALIZER = """
+import runpy, signal, sys, types
+
+class Garbage:
+    def __del__(self):
+        signal.raise_signal(signal.SIGINT)
+
+sys.modules["campaigns.seeds"] = types.SimpleNamespace(main=lambda: bool(Garbage()))
+del sys.argv[0]
+runpy.run_path(sys.argv[0], run_name="__main__")
+"""
 
 
 def restore_sigint():
@@ -33,3 +47,9 @@ class Interrupts(unittest.TestCase):
 
     def test_an_interrupted_mixed_campaign_exits_with_130(self):
         self.assert_exits_with_130("mixed", "--only", "aviary,aviary,aviary")
+
+    def test_an_interrupt_in_a_finalizer_counts_too(self):
+        campaign = subprocess.run(
+            [sys.executable, "-c", INTERRUPTED_IN_FINALIZER, harness.ROOT / "Scripts/campaign", "seeds"], check=False,
+            text=True, capture_output=True, preexec_fn=restore_sigint)
+        self.assertEqual((campaign.returncode, campaign.stdout.strip()), (130, "interrupted"), campaign.stderr)
