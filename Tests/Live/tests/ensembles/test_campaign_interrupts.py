@@ -9,8 +9,9 @@ import unittest
 import harness
 from harness.marks import needs_kazoo
 
-# Started in place of each server. The first one interrupts the campaign.
-INTERRUPTER = """sh -c 'mkdir "$TMPDIR/sent" && kill -INT $PPID' {cfg}"""
+# Started in place of each server. The first one interrupts the campaign. The lock keeps the others from ending before
+# that, because the campaign would then kill the first.
+INTERRUPTER = """sh -c 'exec 9< "$TMPDIR" && flock 9 && mkdir "$TMPDIR/sent" && kill -INT $PPID' {cfg}"""
 
 # Runs Scripts/campaign with a campaign that is interrupted in a finalizer, where Python drops exceptions.
 INTERRUPTED_IN_FINALIZER = """
