@@ -101,8 +101,6 @@ def main() -> None:
     try:
         for first in range(0, len(options.systems), options.at_once):
             run_some(options.systems[first:first + options.at_once], options, results)
-    except KeyboardInterrupt:
-        print('\ninterrupted')
     finally:
         show_table(results, options.systems)
     is_well = all(results[fault].get(system) == [] for fault in options.faults for system in options.systems)
