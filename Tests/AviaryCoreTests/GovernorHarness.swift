@@ -12,9 +12,11 @@ final class GovernorHarness {
     /// - Parameters:
     ///   - watchBytes: the watches of each open connection. Their sessions are numbered from 1.
     ///   - ownBytes: what each of them takes otherwise.
+    ///   - trimmedBytes: the process after a trim, if that changes it.
     @discardableResult
     func review(
-        _ use: MemoryUse, watchBytes: [Int] = [], ownBytes: Int = 0, leavingBytes: Int = 0
+        _ use: MemoryUse, watchBytes: [Int] = [], ownBytes: Int = 0, leavingBytes: Int = 0,
+        trimmedBytes: Int? = nil
     ) -> (limits: MeasuredLimits, remedies: MemoryRemedies) {
         let open = watchBytes.enumerated().map { index, bytes in
             MemoryHolders.Holder(
@@ -25,7 +27,7 @@ final class GovernorHarness {
             MemoryHolders(open: open, leavingBytes: leavingBytes)
         } trim: {
             urgentTrimCount += 1
-            return nil
+            return trimmedBytes
         }
     }
 

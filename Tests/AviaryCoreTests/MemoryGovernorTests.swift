@@ -25,7 +25,36 @@ struct MemoryGovernorTests {
         #expect(harness.governor.measured?.lastingSpareBytes() == 300_000)
     }
 
-    @Test func `the core's lock is held for a trim only before the last resort`() {
+    /// The allocator may put new watches on pages that an earlier trim has returned, and leave others free.
+    @Test(arguments: [(1_110_000, 0), (1_410_000, 1)])
+    func `a watcher does not pay for released memory that it has not reused`(
+        trimmedBytes: Int, closedCount: Int
+    ) {
+        harness.review(MemoryUse(process: 1_100_000, watches: 300_000))
+        harness.review(MemoryUse(process: 1_100_000))
+        let use = MemoryUse(process: 1_410_000, watches: 310_000)
+        let remedies = harness.review(use, watchBytes: [310_000], trimmedBytes: trimmedBytes)
+            .remedies
+        #expect(remedies.closed.count == closedCount)
+        #expect((harness.refusal(of: 1, clientBytes: 310_000) == nil) == (closedCount == 0))
+    }
+
+    @Test func `a watcher does not pay for the pages of deleted nodes`() {
+        harness.review(MemoryUse(process: 1_100_000, tree: 300_000))
+        let use = MemoryUse(process: 1_410_000, watches: 310_000)
+        let remedies = harness.review(use, watchBytes: [310_000], trimmedBytes: 1_110_000).remedies
+        #expect(remedies.closed.isEmpty)
+    }
+
+    @Test(arguments: [(25_000, 1), (25_001, 2)])
+    func `an urgent trim is repeated only when it could return more`(growth: Int, trimCount: Int) {
+        evict()
+        let use = MemoryUse(process: 1_410_000 + growth, watches: 300_000)
+        harness.review(use, watchBytes: [300_000])
+        #expect(harness.urgentTrimCount == trimCount)
+    }
+
+    @Test func `the core's lock is not held for a trim in a shortage that closes nobody`() {
         harness.review(MemoryUse(process: 1_500_000, buffers: 600_000))
         harness.review(MemoryUse(process: 1_525_000))
         #expect(harness.urgentTrimCount == 0)

@@ -12,8 +12,8 @@ struct MemoryGovernor: Sendable {
     private var baselineBytes = 0
     /// The lowest use since the last excess.
     private var relievedBytes = 0
-    /// The most that clients and readers could have released since the last urgent trim.
-    private var highestReleasableBytes = 0
+    /// The lowest `MemoryUse.residue` since the last urgent trim, which another trim would not return.
+    private var untrimmableBytes = 0
     /// The memory that the remedies are freeing, which the last measurement still included.
     private var freeingBytes = 0
     private var treeRoom = TreeRoom()
@@ -34,25 +34,20 @@ struct MemoryGovernor: Sendable {
             return (MeasuredLimits(), MemoryRemedies())
         }
 
+        // Decided on a copy, because a trim may yet replace this measurement.
         let thresholds = MemoryThresholds(limit: limitBytes)
-        var use = use
-        if takeUrgentTrim(before: use, thresholds) { use.process = trim() ?? use.process }
-
-        let next = MeasuredMemory(
-            use: use, thresholds: thresholds, releasedBytes: followRelease(to: use),
-            excessBytes: findExcess(in: use, thresholds))
-        measured = next
-        treeRoom.record(next)
-        let limits = MeasuredLimits(
-            treeBytes: treeRoom.limitBytes, bufferBytes: next.bufferLimitBytes,
-            cacheBytes: next.cacheLimitBytes)
-
-        let remedies = MemoryRemedies(next, holders: holders)
-        freeingBytes = remedies.freedBytes
-        for case (let holder, .watchMemory) in remedies.closed {
-            evicted.insert(holder, next, at: now)
+        untrimmableBytes = min(untrimmableBytes, use.residue)
+        var trial = self
+        let decision = trial.decide(on: use, thresholds, at: now, holders: holders)
+        guard needsUrgentTrim(before: decision.remedies, use, thresholds) else {
+            self = trial
+            return decision
         }
-        return (limits, remedies)
+
+        var trimmed = use
+        trimmed.process = trim() ?? use.process
+        untrimmableBytes = trimmed.residue
+        return decide(on: trimmed, thresholds, at: now, holders: holders)
     }
 
     /// Why there is no memory for a session; nil if there is.
@@ -99,16 +94,38 @@ struct MemoryGovernor: Sendable {
         self = fresh
     }
 
-    /// Whether released memory must go back to the system before this measurement counts. Otherwise it
+    private mutating func decide(
+        on use: MemoryUse, _ thresholds: MemoryThresholds, at now: Now, holders: () -> MemoryHolders
+    ) -> (limits: MeasuredLimits, remedies: MemoryRemedies) {
+        let next = MeasuredMemory(
+            use: use, thresholds: thresholds, releasedBytes: followRelease(to: use),
+            excessBytes: findExcess(in: use, thresholds))
+        measured = next
+        treeRoom.record(next)
+        let limits = MeasuredLimits(
+            treeBytes: treeRoom.limitBytes, bufferBytes: next.bufferLimitBytes,
+            cacheBytes: next.cacheLimitBytes)
+
+        let remedies = MemoryRemedies(next, holders: holders)
+        freeingBytes = remedies.freedBytes
+        for case (let holder, .watchMemory) in remedies.closed {
+            evicted.insert(holder, next, at: now)
+        }
+        return (limits, remedies)
+    }
+
+    /// Whether free pages must go back to the system before this measurement counts. Otherwise it
     /// would close connections, and refuse writes, to make room that is already free.
-    private mutating func takeUrgentTrim(before use: MemoryUse, _ thresholds: MemoryThresholds)
-        -> Bool
-    {
-        // The trim runs under the core's lock, so it is not repeated until more has been released.
-        let freedBytes = highestReleasableBytes - use.releasable
-        let isDue = use.total > thresholds.exhausted && freedBytes > thresholds.notable
-        if isDue || freedBytes < 0 { highestReleasableBytes = use.releasable }
-        return isDue
+    ///
+    /// `releasedBytes` cannot answer that: it assumes that new allocations reuse the free pages, while
+    /// the allocator may as well take those that an earlier trim has returned.
+    private func needsUrgentTrim(
+        before remedies: MemoryRemedies, _ use: MemoryUse, _ thresholds: MemoryThresholds
+    ) -> Bool {
+        let isUrgent = !remedies.closed.isEmpty || use.total > thresholds.exhausted
+
+        // The trim runs under the core's lock, so it is not repeated until it could return more.
+        return isUrgent && use.residue - untrimmableBytes > thresholds.notable
     }
 
     /// - Returns: the next `MeasuredMemory.releasedBytes`.

@@ -12,7 +12,7 @@ extension ServerCore {
     ///
     /// - Parameters:
     ///   - usedBytes: the measured memory of the process, if it counts against the limit.
-    ///   - trim: returns free pages to the system, and measures again. Precedes the last resort.
+    ///   - trim: returns free pages to the system, and measures again. Precedes closing a connection.
     @discardableResult
     package mutating func limitMemory(
         to bytes: Int, usedBytes: Int? = nil, sockets: SocketUse = SocketUse(),
