@@ -25,8 +25,10 @@ package final class Simulator {
     var contract = ClientChecker()
     var availability = AvailabilityChecker()
     private var feedCheckers: [FeedChecker] = []
-    /// The time at which all faults end.
-    let faultsEnd: Int64
+    /// Nil if faults fall at random times, or follow a script.
+    var search: Search?
+    /// The time at which all faults end. A search brings it forward when its last chain is over.
+    var faultsEnd: Int64
     var ending = Ending.faults
     var healedAt: Int64?
     var bulkLoadUntil: Int64 = 0
@@ -56,14 +58,16 @@ package final class Simulator {
 
     /// - Parameters:
     ///   - scenario: settings and faults that are fixed instead of random.
+    ///   - searches: whether faults are aimed at the steps of the protocol; see `Search`.
     ///   - journalLines: how many of the last events are kept as text.
     ///   - sink: receives each event as text, immediately.
     ///   - uptime: the machines' minimum uptime in microseconds, from which session ids are
     ///     derived.
     ///   - externalClients: the number of hosts with real clients, for a `SimulatedEnsemble`.
     package init(
-        seed: UInt64, scenario: Scenario? = nil, sabotage: Sabotage? = nil, journalLines: Int = 0,
-        uptime: Int64 = 3_600_000_000, externalClients: Int? = nil, sink: ((String) -> Void)? = nil
+        seed: UInt64, scenario: Scenario? = nil, searches: Bool = false, sabotage: Sabotage? = nil,
+        journalLines: Int = 0, uptime: Int64 = 3_600_000_000, externalClients: Int? = nil,
+        sink: ((String) -> Void)? = nil
     ) {
         self.seed = seed
         self.sabotage = sabotage
@@ -73,6 +77,8 @@ package final class Simulator {
         var rare = SeededRandom(seed: ~seed)
         if let externalClients {
             knobs.useDefaults(externalClients: externalClients)
+        } else if searches {
+            knobs.useSearch(&rare)
         } else {
             knobs.drawRare(&rare)
             if scenario == nil {
@@ -95,6 +101,7 @@ package final class Simulator {
         for setting in scenario?.settings ?? [] { knobs.set(setting.name, to: setting.value) }
         script = scenario?.faults ?? []
         self.knobs = knobs
+        if searches { search = Search(knobs, seed: rare.next()) }
         incarnations = rare
         journal = Journal(limit: journalLines, sink: sink)
         faultsEnd = max(
@@ -150,7 +157,7 @@ package final class Simulator {
         eventCount += 1
         journal.mix(now)
         journal.mix(next.code)
-        performOrQueue(next)
+        if search == nil || !intercept(next) { performOrQueue(next) }
         for index in feedCheckers.indices { feedCheckers[index].act(in: self) }
         if eventCount > Self.maximumEvents {
             fail(.liveness, "the run continues for ever without progress")
@@ -168,7 +175,7 @@ package final class Simulator {
         statistics[.commits] = checker.history.entries.count
         return SimulationOutcome(
             seed: seed, violation: violation, trace: journal.trace, statistics: statistics,
-            lastEvents: journal.lines)
+            coverage: search?.coverage ?? SearchCoverage(), lastEvents: journal.lines)
     }
 
     // MARK: Time and randomness
@@ -237,7 +244,7 @@ package final class Simulator {
         case .writable(let wire): becameWritable(wire)
         case .client(let index): act(clients[index])
         case .crash(let index): if let index { crash(index) } else { failPower() }
-        case .injectFault: injectRandomFault()
+        case .injectFault: if search == nil { injectRandomFault() } else { continueSearch() }
         case .drain(let index, let life): if let server = live(index, life) { drain(server) }
         case .scripted(let number): carryOut(script[number].fault)
         case .inspect: inspect()
@@ -258,5 +265,7 @@ package struct SimulationOutcome: Sendable {
     /// A hash of the run: equal for the same seed, and different if any event differed.
     package let trace: UInt64
     package let statistics: SimulationStatistics
+    /// Empty unless the run was a search.
+    package let coverage: SearchCoverage
     package let lastEvents: [String]
 }

@@ -127,6 +127,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         phase.part == .leading && zxid.counter < settings.endOfEpoch - 1
     }
 
+    package var stage: MemberStage { MemberStage(phase, membership) }
     package var voterCount: Int { membership.verifier.voters.count }
 
     package var membership: Membership { durable.membership }

@@ -6,6 +6,7 @@ package import Zab
 /// Connects the core to its `QuorumPeer`, and executes the peer's effects.
 extension ServerCore {
     package var role: QuorumPeer.Role { peer.role }
+    package var stage: MemberStage { peer.stage }
     package var dataCondition: DataCondition { peer.condition }
     package var isWaitingForDisk: Bool { peer.isWaitingForDisk }
     package var isExcluded: Bool { peer.isExcluded }

@@ -68,12 +68,12 @@ extension SimulatedClient: WireClient {
 
     // MARK: Connecting
 
-    fileprivate func connect(_ simulator: Simulator) {
+    func connect(_ simulator: Simulator) {
         // Rather than wait for a leader, some clients start a new session, which may be read-only.
         if takesReadOnly, simulator.now - lastHeard > 2 * timeout, random.below(2) == 0 { forget() }
         phase = .connecting
         connectedAt = simulator.now
-        let member = random.below(simulator.members.count)
+        let member = server ?? random.below(simulator.members.count)
         simulator.note("\(name) connects to \(simulator.members[member].id)")
         wire = simulator.connect(.client, from: node(simulator), life: 0, to: member)
         wire?.client = self
@@ -274,6 +274,7 @@ extension SimulatedClient: WireClient {
             simulator.checker.history.settle(upTo: written, of: session)
         }
         if knobs.keeperExtensions { ask(.featureFlags, simulator) }
+        if let request = reconfiguration.take() { ask(request, simulator) }
         if isNew {
             ask(.create(TreeModel.sequenceParent, data: [], .persistent), simulator)
         } else if !dataWatches.all.isEmpty || !childWatches.all.isEmpty {

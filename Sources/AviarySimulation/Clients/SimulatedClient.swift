@@ -20,6 +20,10 @@ final class SimulatedClient {
     var random: SeededRandom
     var phase = Phase.disconnected
     var wire: Wire?
+    /// The only member that the client connects to; nil for any.
+    var server: Int?
+    /// A reconfiguration to ask for as soon as the client has a session.
+    var reconfiguration: ClientOperation.Request?
     var session = SessionID.none
     /// From the last handshake.
     var password: [UInt8]?

@@ -71,7 +71,7 @@ extension Simulator {
         return leaders.isEmpty ? nil : leaders[random.below(leaders.count)]
     }
 
-    private func transferLeadership(from index: Int) {
+    func transferLeadership(from index: Int) {
         guard let server = members[index].server, members[index].pausedUntil == nil else { return }
         note("\(members[index].id) is asked to hand over")
         statistics[.leaderTransfers] += 1
@@ -208,7 +208,7 @@ extension Simulator {
         breakLink(one, other)
     }
 
-    private func breakLink(_ one: Int, _ other: Int) {
+    func breakLink(_ one: Int, _ other: Int) {
         guard one < members.count, other < members.count else { return }
         statistics[.linksBroken] += 1
         availability.changedAt = now
@@ -277,7 +277,7 @@ extension Simulator {
     // MARK: The end
 
     /// Ends all faults and restarts all members. The ensemble then has a limited time to recover.
-    private func heal() {
+    func heal() {
         note("all faults end")
         // The operator finishes, since nobody follows a leader that is missing from its file.
         for member in members

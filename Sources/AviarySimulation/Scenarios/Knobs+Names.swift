@@ -71,7 +71,7 @@ extension Knobs {
             "variesTimeouts": \.variesTimeouts, "hasSilentMachines": \.hasSilentMachines,
             "breaksAssumptions": \.breaksAssumptions, "hasPriorities": \.hasPriorities,
             "drains": \.drains, "retainsHistory": \.retainsHistory, "inheritsACLs": \.inheritsACLs,
-            "changesSettings": \.changesSettings,
+            "changesSettings": \.changesSettings, "takesSingleSteps": \.takesSingleSteps,
         ]
     }
 

@@ -55,6 +55,9 @@ package struct Knobs: Sendable {
     var linkDelay: Int
     /// One in this many socket reads is late, and returns several writes at once.
     var busyReaders: Int
+    /// Whether members read one message of a link at a time, and their disks do one operation at a time.
+    /// A search can then put a fault between any two.
+    var takesSingleSteps = false
     var diskDelay: Int
     /// Parts per million that a member's clock may be off.
     var clockDrift: Int

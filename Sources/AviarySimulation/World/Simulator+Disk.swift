@@ -41,7 +41,8 @@ extension Simulator {
         let hasFaults = knobs.diskFaults && now < member.diskFaultsUntil
         let rate = now < member.diskFullUntil ? 1 : hasFaults ? 6 : nil
         for disk in member.disks { disk.operationsPerFault = rate }
-        let isDone = writeOrders(server, limit: knobs.realTimeouts ? .max : 1 + random.below(12))
+        let limit = knobs.takesSingleSteps ? 1 : knobs.realTimeouts ? .max : 1 + random.below(12)
+        let isDone = writeOrders(server, limit: limit)
         for disk in member.disks { disk.operationsPerFault = nil }
         // A real driver must stop the process here, so the simulator does too.
         if server.mustStop { return stop(server.member) }

@@ -210,6 +210,7 @@ extension Simulator {
                 wire[side].input.writeBuffer(&bytes)
             }
             writes += 1
+            if knobs.takesSingleSteps, case .quorum = wire.purpose { break }
         }
         if case .quorum = wire.purpose, writes > 1 { statistics[.gatheredReads] += 1 }
     }

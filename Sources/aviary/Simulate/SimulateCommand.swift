@@ -25,8 +25,15 @@ struct SimulateCommand: ParsableCommand {
             The same seed gives the same run, to the last byte. After a violation, run its seed \
             alone with --trace, and read backwards from the end.
 
+            With --search, faults do not fall at random times, but on the steps of the protocol: \
+            at a message or a disk operation, the simulator may hold that event back, break a link, \
+            split the network, crash a member, change the members, hand over or empty a disk. It \
+            chains such faults closely, in short runs of small ensembles. At the end it prints how \
+            often each fault met each stage of a member, and the pairs that it never reached.
+
             With --json it prints one object: seeds, seconds, violations (seed, invariant, detail, \
-            timeMicroseconds, lastEvents), and these counts: \
+            timeMicroseconds, lastEvents), with --search also coverage (fault, stage, count) and \
+            unreached (fault, stage), and these counts: \
             \(SimulationStatistics.Count.allCases.map(\.name).joined(separator: ", ")).
 
             With --sabotage a server makes a mistake on purpose, which must be found:
@@ -39,6 +46,8 @@ struct SimulateCommand: ParsableCommand {
                   The same run, with every event.
               aviary simulate --until 10m
                   One seed after the other, up to the first violation or for ten minutes.
+              aviary simulate --search --seed 5000000 --until 10m
+                  The same, with faults that are aimed at the protocol's steps.
               aviary simulate --seed 1000 --count 500 --keep-going --json
                   500 seeds, whatever they find.
               aviary simulate --count 1000 --sabotage keeps-snapshots
@@ -57,6 +66,9 @@ struct SimulateCommand: ParsableCommand {
         help: ArgumentHelp(
             "Start no further seed after this time: 30s, 10m or 2h.", valueName: "time"))
     var until: TimeSpanArgument?
+
+    @Flag(help: "Aim the faults at the steps of the protocol.")
+    var search = false
 
     @Flag(help: "Print every event.")
     var trace = false
@@ -80,13 +92,16 @@ struct SimulateCommand: ParsableCommand {
     func validate() throws {
         if let count, count == 0 { throw ValidationError("--count is at least 1.") }
         if trace && json { throw ValidationError("--trace cannot be combined with --json.") }
+        if search && scenario != nil {
+            throw ValidationError("--search cannot be combined with --scenario.")
+        }
     }
 
     func run() throws {
         let output = Output()
         let parsedScenario = try scenario.map(read)
         TrapNotice.install()
-        var runs = SimulationRuns(isSingle: isSingle)
+        var runs = SimulationRuns(isSingle: isSingle, isSearch: search)
         var next = seed
         repeat {
             runSeed(next, parsedScenario, &runs, output)
@@ -129,7 +144,7 @@ struct SimulateCommand: ParsableCommand {
         TrapNotice.set("aviary: a precondition failed; run again with --trace: seed \(seed)")
         let sink: ((String) -> Void)? = trace ? { writeToStandardOutput($0 + "\n") } : nil
         let simulator = Simulator(
-            seed: seed, scenario: scenario, sabotage: sabotage, sink: sink)
+            seed: seed, scenario: scenario, searches: search, sabotage: sabotage, sink: sink)
         if isSingle && !json {
             describe(simulator, output)
             output.flush()
@@ -139,7 +154,8 @@ struct SimulateCommand: ParsableCommand {
         guard outcome.violation != nil else { return }
         // Reruns the seed with a journal, to show the events before the violation.
         let again = Simulator(
-            seed: seed, scenario: scenario, sabotage: sabotage, journalLines: Self.linesShown)
+            seed: seed, scenario: scenario, searches: search, sabotage: sabotage,
+            journalLines: Self.linesShown)
         let traced = again.run()
         runs.failed(traced)
         if json { return }
@@ -171,9 +187,9 @@ struct SimulateCommand: ParsableCommand {
                 + " with seed \(outcome.seed) after \(violation.time / 1000) ms")
         output.line("  \(violation.detail)")
         let sabotageOption = sabotage.map { " --sabotage \($0.rawValue)" } ?? ""
-        let file = scenario.map { " --scenario \($0)" } ?? ""
+        let faults = search ? " --search" : scenario.map { " --scenario \($0)" } ?? ""
         output.line(
-            "  again: aviary simulate --seed \(outcome.seed)\(file)\(sabotageOption) --trace")
+            "  again: aviary simulate --seed \(outcome.seed)\(faults)\(sabotageOption) --trace")
     }
 }
 

@@ -10,8 +10,11 @@ struct SimulationRuns {
     private(set) var count: UInt64 = 0
     private(set) var statistics = SimulationStatistics()
     private(set) var failures: [SimulationOutcome] = []
+    /// Nil unless the runs are searches.
+    private var coverage: SearchCoverage?
 
-    init(isSingle: Bool) {
+    init(isSingle: Bool, isSearch: Bool) {
+        coverage = isSearch ? SearchCoverage() : nil
         progress = Progress(isShown: !isSingle)
     }
 
@@ -32,6 +35,7 @@ struct SimulationRuns {
     mutating func add(_ outcome: SimulationOutcome) {
         count += 1
         statistics.add(outcome.statistics)
+        coverage?.add(outcome.coverage)
         let broken = failures.count + (outcome.violation == nil ? 0 : 1)
         progress.show("\(count) seeds, \(rate) a second, \(Words.count(broken, "violation"))")
     }
@@ -48,6 +52,7 @@ struct SimulationRuns {
         for start in stride(from: 0, to: words.count, by: 4) {
             output.line("  " + words[start..<min(start + 4, words.count)].joined(separator: ", "))
         }
+        if count > 1 { coverage?.summarize(output) }
     }
 
     var json: JSONObject {
@@ -61,6 +66,7 @@ struct SimulationRuns {
         }
         var json: JSONObject = ["seeds": count, "seconds": Int(seconds), "violations": violations]
         for count in SimulationStatistics.Count.allCases { json[count.name] = statistics[count] }
+        coverage?.describe(in: &json)
         return json
     }
 }
