@@ -43,6 +43,21 @@ struct FoundingTests {
         #expect(bench.reports == [.foundedWithout(servers(2))])
     }
 
+    @Test(
+        arguments: [
+            (nil, nil, .allVoters), (true, 500, .allVoters),
+            (false, nil, .quorum(afterMilliseconds: nil)),
+            (nil, 500, .quorum(afterMilliseconds: 500)),
+        ] as [(Bool?, Int64?, BootstrapPolicy.Partners)])
+    func `a first start waits for all voters, unless a key says otherwise`(
+        foundWithAllVoters: Bool?, foundingWait: Int64?, partners: BootstrapPolicy.Partners
+    ) {
+        var settings = BootstrapPolicy.Settings()
+        settings.foundWithAllVoters = foundWithAllVoters
+        settings.foundingWait = foundingWait
+        #expect(BootstrapPolicy(settings).partners == partners)
+    }
+
     enum Obstacle: CaseIterable {
         case allVoters, joinOnly, setAside, dataWasSeen
     }

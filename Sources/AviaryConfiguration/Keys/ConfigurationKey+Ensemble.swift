@@ -49,13 +49,14 @@ extension ConfigurationKey {
             "Without data, this member waits for an existing ensemble, and never bootstraps one.",
             note: "Aviary's own key.")
         ConfigurationKey(
-            "foundWithAllVoters", .boolean(\.bootstrap.foundWithAllVoters),
+            "foundWithAllVoters", .optionalBoolean(\.bootstrap.foundWithAllVoters),
             "Without data, this member helps to bootstrap an ensemble only once all voters are there.",
+            default: "true, unless `foundingWait` is set", example: "false",
             note: "Aviary's own key.")
         ConfigurationKey(
             "foundingWait",
             .optionalMilliseconds(\.bootstrap.foundingWait),
-            "How long a majority of voters without data waits for the others before it bootstraps an ensemble.",
+            "How long a majority of voters without data waits for the others before it bootstraps an ensemble. It has no effect with `foundWithAllVoters=true`.",
             default: "10000, or `initLimit` ticks if that is less", example: "10000",
             note: "Aviary's own key.")
         ConfigurationKey(

@@ -36,8 +36,9 @@ extension QuorumPeer.Waiting {
                     : "A quorum is enough")
         case .founding(let absent, nil):
             return
-                "no reachable voter has data; waiting for \(absent.named), which may have data. A new ensemble needs all "
-                + "its voters once. If data is lost for good, restore a backup, or accept the loss with \(command)"
+                "no reachable voter has data; waiting for \(absent.named), which may have data. Start the absent "
+                + "ones: even a new ensemble needs all its voters once. To start a new one without them, set "
+                + "foundWithAllVoters=false on all others until it serves"
         case .ensembleToJoin(let absent):
             return "no reachable voter has data, and joinOnly is set; waiting for a voter with data"
                 + (absent.isEmpty ? "" : ", such as \(absent.named)")

@@ -3,7 +3,8 @@ package struct BootstrapPolicy: Hashable, Sendable {
     /// The settings, under the names that operators know.
     package struct Settings: Hashable, Sendable {
         package var joinOnly = false
-        package var foundWithAllVoters = false
+        /// Nil unless it is set; see `waitsForAllVoters`.
+        package var foundWithAllVoters: Bool?
         /// In milliseconds; nil for the default.
         package var foundingWait: Int64?
         /// `db.autocreate`.
@@ -11,6 +12,9 @@ package struct BootstrapPolicy: Hashable, Sendable {
         package var hasInitializeFile = false
 
         package init() {}
+
+        /// A site that has set only a time to wait expects a quorum to go on after it.
+        package var waitsForAllVoters: Bool { foundWithAllVoters ?? (foundingWait == nil) }
     }
 
     /// What a member concludes from finding no data.
@@ -34,9 +38,7 @@ package struct BootstrapPolicy: Hashable, Sendable {
     package let emptyDisk: EmptyDisk
     package let partners: Partners
 
-    package init(
-        emptyDisk: EmptyDisk = .unknown, partners: Partners = .quorum(afterMilliseconds: nil)
-    ) {
+    package init(emptyDisk: EmptyDisk = .unknown, partners: Partners = .allVoters) {
         self.emptyDisk = emptyDisk
         self.partners = partners
     }
@@ -47,7 +49,7 @@ package struct BootstrapPolicy: Hashable, Sendable {
         partners =
             if settings.joinOnly {
                 .nobody
-            } else if settings.foundWithAllVoters {
+            } else if settings.waitsForAllVoters {
                 .allVoters
             } else {
                 .quorum(afterMilliseconds: settings.foundingWait)

@@ -258,7 +258,7 @@ class OldMemberList(SecuredCase):
 class Founding(SecuredCase):
     def test_a_majority_waits_for_founding_wait_however_long_init_limit_is(self):
         pair = self.hosts[:2]
-        self.configure(pair, self.hosts, "initLimit=30000")
+        self.configure(pair, self.hosts, "initLimit=30000", "foundWithAllVoters=false")
         self.spawn(*pair)
         self.assert_explain(pair, "waiting for server 3 before bootstrapping", "foundingWait")
         self.assertLessEqual(int(re.search(r"In (\d+) s", pair[0].log_text())[1]), 10)
@@ -278,6 +278,19 @@ class Founding(SecuredCase):
         self.assert_none_serves(*pair)
         self.assert_explain(pair, "no reachable voter has data; waiting for server 3,", "needs all its voters once")
         self.assertEqual(1, self.start(last)[0].epoch())
+
+    def test_two_blank_disks_wait_for_the_voter_that_is_down(self):
+        *blank, survivor = self.hosts
+        self.configure(self.hosts, self.hosts)
+        written = self.start(*self.hosts)[0].write()
+        self.assert_all_have(written)
+        kill(*self.hosts)
+        wipe(*blank)
+        self.spawn(*blank)
+        self.assert_none_serves(*blank)
+        self.assert_explain(blank, "waiting for server 3,", "foundWithAllVoters=false")
+        self.start(survivor)
+        self.assert_all_have(written)
 
     def assert_resumes(self, *hosts):
         """The last of them is elected and enters the epoch, but the others do not."""
