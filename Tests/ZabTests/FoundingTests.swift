@@ -243,9 +243,30 @@ struct FoundingTests {
         var duplicates: [Int] = []
         for (step, incarnation) in ([7, 8, 9, 8, 9, 8] as [UInt64]).enumerated() {
             bench.introduce(1, .complete(incarnation: incarnation), link: UInt64(10 + step))
+            bench.promise(link: UInt64(10 + step))
             if bench.reports.contains(.duplicateID(ServerID(1))) { duplicates.append(step) }
         }
         #expect(duplicates == [3])
+    }
+
+    @Test func `an introduction that arrives after its process has ended is no second server`() {
+        var bench = PeerBench.serving()
+        for (step, incarnation) in ([8, 7, 8] as [UInt64]).enumerated() {
+            bench.introduce(1, .complete(incarnation: incarnation), link: UInt64(10 + step))
+            #expect(!bench.reports.contains(.duplicateID(ServerID(1))))
+            if incarnation == 8 { bench.promise(link: UInt64(10 + step)) }
+            #expect(!bench.reports.contains(.duplicateID(ServerID(1))))
+        }
+    }
+
+    /// Server 3 has stood in this round, and has since restarted as a voter that may not lead.
+    @Test func `voters give up a candidate that votes for a worse one`() {
+        var bench = PeerBench(1, of: 5, with: .complete())
+        bench.hear(3, .complete())
+        #expect(bench.vote?.leader == ServerID(3))
+
+        bench.hear(3, .complete(), for: (2, .complete()))
+        #expect(bench.vote?.leader == ServerID(1))
     }
 
     /// They were recovering when they last voted, in the election that founded the ensemble.

@@ -185,12 +185,17 @@ extension FastLeaderElection {
     }
 
     /// Whether the preferred candidate can no longer lead: it abstains, has restarted with
-    /// different data, or has decided to follow another leader in this round.
+    /// different data, or in this round has decided to follow another leader or has withdrawn.
     func hasLostCandidate(_ incoming: Notification, from sender: ServerID) -> Bool {
         guard sender == vote.leader, sender != settings.server else { return false }
         if incoming.state == .following { return incoming.electionEpoch == round }
         let last = LogSummary(of: sender, in: incoming)?.last ?? vote.zxid
+        // A candidate that stands never votes for a worse one.
+        let hasWithdrawn =
+            incoming.electionEpoch == round
+            && vote.isBetter(than: Vote(incoming), in: membership.verifier)
         return incoming.state == .looking
-            && (conflicts(with: sender) || last < vote.zxid || incoming.zxid == .none)
+            && (conflicts(with: sender) || last < vote.zxid || incoming.zxid == .none
+                || hasWithdrawn)
     }
 }

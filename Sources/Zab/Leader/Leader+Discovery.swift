@@ -30,7 +30,6 @@ extension Leader {
             }
             return stepDown(.voterAhead(info.server, epoch: accepted))
         }
-        reportDuplicate(of: index, into: &effects)
         dropOlderLink(than: index, into: &effects)
         advance(&durable, at: now, into: &effects)
     }
@@ -67,6 +66,7 @@ extension Leader {
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         precondition(handlers[index].phase == .invited, "only an invited learner promises")
+        reportDuplicate(of: index, into: &effects)
         let isFresh = currentEpoch != -1
         // A learner that asks for a snapshot sends no real zxid in ACKEPOCH.
         let last = handlers[index].summary?.last ?? lastZxid

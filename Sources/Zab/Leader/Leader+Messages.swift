@@ -75,19 +75,17 @@ extension Leader {
         }
     }
 
-    /// Reports a duplicate server id when a process that was displaced by another with the same id
-    /// reconnects, which a mere restart cannot explain.
+    /// Reports a duplicate server id when two processes answer the leader in turn, which a restart cannot
+    /// explain. Only answers count, because an introduction may arrive after its process has ended.
     mutating func reportDuplicate(of index: Int, into effects: inout [QuorumPeer.Effect]) {
-        let newcomer = handlers[index]
-        guard let incarnation = newcomer.summary?.status?.incarnation,
-            let older = handlers.first(where: {
-                $0.server == newcomer.server && $0.link != newcomer.link
-            })?.summary?.status?.incarnation, older != incarnation
+        let server = handlers[index].server
+        guard let incarnation = handlers[index].summary?.status?.incarnation,
+            incarnation != processes[server]?.latest
         else { return }
-        if displaced.updateValue(older, forKey: newcomer.server) == incarnation,
-            duplicates.insert(newcomer.server).inserted
-        {
-            effects.append(.report(.duplicateID(newcomer.server)))
+
+        let known = processes.updateValue((incarnation, processes[server]?.latest), forKey: server)
+        if known?.previous == incarnation, duplicates.insert(server).inserted {
+            effects.append(.report(.duplicateID(server)))
         }
     }
 }

@@ -82,9 +82,8 @@ struct Leader: LearnerMaster, Sendable {
     /// The clock-derived epoch at the time of the election; see `Zxid.epochByClock`.
     let epochByClock: Int64
     var peers = KnownPeers()
-    /// For each server id, the incarnation of the last process whose link was taken over by another
-    /// process.
-    var displaced: [ServerID: UInt64] = [:]
+    /// For each server id, the incarnations of the last two processes that have sent ACKEPOCH.
+    var processes: [ServerID: (latest: UInt64, previous: UInt64?)] = [:]
     /// Server ids that have already been reported as duplicates.
     var duplicates: Set<ServerID> = []
     var acknowledgementTimes = AcknowledgementTimes()
