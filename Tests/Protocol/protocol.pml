@@ -125,7 +125,8 @@ inline endInviting() {
 
 /* Synchronizing and broadcasting */
 
-/* DIFF and TRUNC keep the common prefix. SNAP leaves only committed writes, which may be fewer than the learner had. */
+/* DIFF and TRUNC keep the common prefix. SNAP leaves only committed writes, which may be fewer than the learner had.
+   If they are more, appending them has the same result, unless one of them changes the members. */
 inline replaceLog(rest) {
     printf("#%d replaces its log %d with %d\n", me, log[me], rest);
     checkKept(me, log[me] & ~history[boss]);
@@ -151,6 +152,7 @@ inline append() {
 /* The learner stores currentEpoch, and acknowledges NEWLEADER. Its marker may outlast both. */
 inline enter() {
     current[me] = epoch[boss]; phase[me] = ENTERED; sessions(lossEpoch[me] = leaderLoss[boss]);
+    changed(when(!(history[boss] & changes), proposed[me] = false));
     edited(leaderList[me] = (activeList[boss] -> 0 : oldVoters[boss]));
     when(stage[boss] == SYNCHRONIZING, add(entered[boss], me));
     acknowledge();
@@ -247,7 +249,7 @@ inline countLoss() { losses = (LOSSES == ANY -> 1 : losses + 1) }
 inline loseDisk() {
     countLoss(); loss[me] = EMPTY; marker[me] = false; note(served[me] = false; seen[me] = false);
     log[me] = 0; oldFiles[me] = 0; current[me] = 0; accepted[me] = 0; id[me] = 0;
-    list[me] = 0; edited(leaderList[me] = 0); sessions(lossEpoch[me] = 0);
+    list[me] = 0; changed(proposed[me] = false); edited(leaderList[me] = 0); sessions(lossEpoch[me] = 0);
     lineage(lacksStart[me] = false; hasSnapshot[me] = false)
 }
 
@@ -285,6 +287,13 @@ inline findDamage() {
 #define hasRecovered (phase[me] == ENTERED)
 #endif
 #define mayStore (phase[me] == PROMISED && stage[boss] >= SYNCHRONIZING || phase[me] == COPYING && boss == me)
+#ifdef NEW_LIST
+#define hasLeadersList (mayHold(me, log[me]) || !knowsChange(boss))
+#define mayTakeList (mayStore || phase[me] >= COPYING)
+#else
+#define mayTakeList (phase[me] >= COPYING)
+#define hasLeadersList true
+#endif
 #ifdef FOREIGN
 #define hasId (id[me] == leaderId[boss])
 #else
@@ -311,10 +320,12 @@ end:
             id[me] = leaderId[boss]; printf("#%d stores the history id %d\n", me, id[me]) }
 #endif
         :: d_step { mayStore && boss != me && hasId -> replaceLog(log[me] & history[boss]) }
-        :: d_step { mayStore && boss != me && hasId && log[me] & history[boss] & ~committed[boss] ->
+        :: d_step { mayStore && boss != me && hasId && mayInstall(me, boss) &&
+            (log[me] & history[boss] & ~committed[boss] || committed[boss] & changes & ~log[me]) ->
             replaceLog(committed[boss]) }
-        :: d_step { phase[me] >= COPYING && log[me] != history[boss] -> append() }
-        :: d_step { phase[me] == COPYING && log[me] == history[boss] && hasId -> enter() }
+        :: d_step { phase[me] >= COPYING && log[me] != history[boss] && mayHold(me, 1 << first(history[boss] & ~log[me])) ->
+            append() }
+        :: d_step { phase[me] == COPYING && log[me] == history[boss] && hasId && hasLeadersList -> enter() }
         :: d_step { hasRecovered && loss[me] != COMPLETE -> removeMarker() }
 
         /* As a leader */
@@ -341,13 +352,16 @@ end:
         /* Member lists */
 #ifdef NEW_LIST
         :: d_step { mayPropose && activeList[me] == 0 && !proposal(history[me]) ->
-            propose(); add(changes, writes); readLists(me); printf("#%d changes the member list with it\n", me) }
-        :: d_step { stage[me] == BROADCASTING && isNewer(proposal(committed[me]), activeList[me]) ->
+            propose(); add(changes, writes); proposed[me] = true; readLists(me);
+            printf("#%d changes the member list with it\n", me) }
+        :: d_step { mayTakeList && boss != me && history[boss] & changes && !knowsChange(me) ->
+            proposed[me] = true; printf("#%d stores the proposed list\n", me) }
+        :: d_step { stage[me] == BROADCASTING && knowsChange(me) && isNewer(proposal(committed[me]), activeList[me]) ->
             activeList[me] = proposal(committed[me]); readLists(me); printf("#%d activates the new list\n", me);
             when(!has(NEW_LIST, me), storeList(me, activeList[me]); stop()) }
 #endif
 #if defined(NEW_LIST) || defined(FOREIGN_LIST)
-        :: d_step { phase[me] >= COPYING && isNewer(activeList[boss], list[me]) ->
+        :: d_step { mayTakeList && isNewer(activeList[boss], list[me]) ->
             storeList(me, activeList[boss]); printf("#%d stores its leader's list\n", me) }
         :: pickPeer(mayAdopt);
             d_step { storeList(me, list[peer]); printf("#%d adopts the list of #%d\n", me, peer); checkList(me) }

@@ -125,7 +125,7 @@
 #endif
 /* Each list of a joint quorum is the leader's own, and a committed reconfiguration ends the record. */
 #define reportsOther(m, l, all) (leaderList[m] == all && all != oldVoters[l] && all != newVoters[l])
-#define storeList(m, write) list[m] = write; edited(when(write, leaderList[m] = 0))
+#define storeList(m, write) list[m] = write; changed(proposed[m] = false); edited(when(write, leaderList[m] = 0))
 #ifdef WITHOUT_RULE_2
 #define hasQuorum(l, set) isQuorum(l, set)
 #else
@@ -209,6 +209,21 @@
 #define counted(l) (promised[l] & ~(isQuorum(l, ~behind[l]) -> ahead[l] : 0))
 #else
 #define counted(l) promised[l]
+#endif
+
+/* A member stores a list before the write or the snapshot that has it. A snapshot of a serving leader shows its list
+itself, and a new leader announces a proposed one. */
+#ifdef NEW_LIST
+#define mayHold(m, set) (!((set) & changes) || knowsChange(m))
+#else
+#define mayHold(m, set) true
+#endif
+#if defined(WITHOUT_SNAPSHOT_LIST)
+#define mayInstall(m, l) (mayHold(m, committed[l]) || stage[l] == BROADCASTING)
+#elif defined(WITHOUT_ANNOUNCED_LIST)
+#define mayInstall(m, l) (mayHold(m, committed[l]) || stage[l] == SYNCHRONIZING)
+#else
+#define mayInstall(m, l) mayHold(m, committed[l])
 #endif
 
 /* Rule 10: a loss ends all sessions. A leader owes that until its log has an ending from the last marked epoch or a

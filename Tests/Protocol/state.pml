@@ -118,6 +118,14 @@ bool marker[MEMBERS];         /* the file `recovering` or `repairing` */
 byte loss[MEMBERS] = EMPTY;   /* what it has yet to recover from */
 byte oldFiles[MEMBERS];       /* the writes in its damaged files */
 
+#ifdef NEW_LIST
+bool proposed[MEMBERS];       /* it has stored NEW_LIST as its proposed list */
+#define knowsChange(m) (proposed[m] || list[m])
+#define changed(assignment) assignment
+#else
+#define changed(assignment) skip
+#endif
+
 #ifdef EDITED_LIST
 bool isEdited[MEMBERS];       /* whether its list 0 is EDITED_LIST */
 byte leaderList[MEMBERS];     /* the voters of its last leader; 0 after a reconfiguration */
@@ -219,8 +227,9 @@ inline clearScratch() { peer = 0; n = 0; w = 0; each = 0; followers = 0; held = 
 #define proposal(set) last((set) & changes)
 #define votersOf(m, write) (write -> NEW_LIST : fileVoters(m))
 #define isNewer(a, b) (zxid(a) > zxid(b))
-#define knownVoters(m) (votersOf(m, list[m]) | (log[m] & changes -> NEW_LIST : 0))
-#define nextVoters(l) (history[l] & changes -> NEW_LIST : oldVoters[l])
+/* A proposed list counts only if the member has stored it, and a candidate withdraws one that its log lacks. */
+#define knownVoters(m) (votersOf(m, list[m]) | (log[m] & changes && knowsChange(m) -> NEW_LIST : 0))
+#define nextVoters(l) (history[l] & changes && knowsChange(l) -> NEW_LIST : oldVoters[l])
 #elif defined(FOREIGN_LIST)
 #define votersOf(m, write) (write -> FOREIGN_LIST : OLD_LIST)
 #define isNewer(a, b) (a > b)

@@ -43,7 +43,7 @@ inline exchangeMembers() {
     exchange(damaged); exchange(newcomers); exchange(promised); exchange(ahead); exchange(behind);
     exchange(entered); exchange(byClock); exchange(informed); exchange(needsRecovering);
     edited(exchange(isEdited); exchange(leaderList); exchange(underOld); exchange(underEdited));
-    note(exchange(served); exchange(seen)); sessions(exchange(lossEpoch); exchange(leaderLoss));
+    changed(exchange(proposed)); note(exchange(served); exchange(seen)); sessions(exchange(lossEpoch); exchange(leaderLoss));
     lineage(exchange(lacksStart); exchange(leaderLacksStart); exchange(hasSnapshot));
 #ifdef FOREIGN
     exchange(natives); exchange(aliens); exchange(unused); exchange(idRank);
