@@ -16,13 +16,11 @@ extension QuorumPeer {
         package var summary: LogSummary?
         package var history: HistoryID?
         package var condition = DataCondition.complete
-        /// The voters saved by `saveLeaderVoters`.
-        package var leaderVoters: [ServerID] = []
+        /// The list under which this member's history was last continued: that of its last leader, or of
+        /// a reconfiguration since. Only this server, if it ran alone. Nil if it is not known.
+        package var leaderList: QuorumVerifier?
         /// The voters whose data an operator has declared lost, until this member enters an epoch.
         package var lostVoters: [ServerID] = []
-        /// Whether this server made its last writes alone, as a standalone server or the only voter,
-        /// and has entered no epoch since it was given other voters.
-        package var wasAlone = false
 
         package init(lastZxid: Zxid) {
             self.lastZxid = lastZxid
@@ -120,8 +118,8 @@ extension QuorumPeer {
         /// Messages from the leader, in the order received.
         case receivedFromLeader([LeaderMessage], LinkID)
         /// The whole snapshot stream that follows `snap` has arrived, including its signature. The
-        /// zxid is taken from the `snap` message.
-        case snapshotReceived(Zxid, LinkID)
+        /// zxid is taken from the `snap` message, and `members` is the data of `/zookeeper/config`.
+        case snapshotReceived(Zxid, LinkID, members: ByteString? = nil)
 
         // From the core. `propose` occurs only on a leader.
         case propose(ProposalRun)

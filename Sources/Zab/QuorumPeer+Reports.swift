@@ -103,6 +103,9 @@ extension QuorumPeer {
         /// These voters form a quorum and have lost their data, so this server leads with the most
         /// complete log that remains.
         case writesMayBeLost(after: Zxid, [ServerID])
+        /// These voters were a quorum of the last leader, and an edit of the files lets this server
+        /// lead without them.
+        case quorumLeftOut(after: Zxid, [ServerID])
         /// Two running servers have this id.
         case duplicateID(ServerID)
         /// This leader steps down for voters with a higher priority.

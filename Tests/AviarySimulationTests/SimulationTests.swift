@@ -85,12 +85,14 @@ struct SimulationTests {
     /// The checkers are tested themselves: a mistake that they are for must be found. Only a scenario
     /// makes sessions end with more ephemerals than a server reads, and a log with a hole at the end
     /// of an epoch is read in one of some thousand runs; scenarios find these two. Only a scenario loses
-    /// a disk while lists are edited, or times the reconnection of a local session.
+    /// a disk while lists are edited, or times the reconnection of a local session. Only the search
+    /// interrupts a catch-up right after a reconfiguration.
     @Test(
         arguments: Sabotage.allCases.filter {
             ![
                 .listsAllEphemerals, .keepsOldLog, .forgetsLeaderList, .holdsLocalWrites,
                 .handsOverBlindly, .drainsWithoutReplies, .dialsSilentMasters, .forgetsLosses,
+                .ignoresSnapshotList, .ignoresAnnouncedList, .skipsLoggedLists,
             ].contains($0)
         })
     func `an injected bug is detected within 1,000 seeds`(sabotage: Sabotage) throws {

@@ -186,7 +186,75 @@ struct MemberStartupTests {
         try follow(start())
         var files = SimulatedFiles(disk: disk)
         try Self.members(1, 2, 3, version: 1 << 32).save(to: &files)
-        #expect(try start(listed: Self.members(1, 2, 3, 4)).recovered.leaderVoters.count == 3)
+        #expect(try leaderVoters(listed: Self.members(1, 2, 3, 4)) == [1, 2, 3])
+    }
+
+    private func leaderVoters(listed: StoredMembership, mayReconfigure: Bool = true) throws
+        -> [Int64]?
+    {
+        try start(listed: listed) { $0.mayReconfigure = mayReconfigure }
+            .recovered.leaderList?.voters.map(\.rawValue)
+    }
+
+    /// A dynamic file has its version in its name, so an edit keeps that.
+    @Test(arguments: [0, 1 << 32, 1 << 32 | 9] as [Int64], [[1], [1, 4, 5]] as [[Int64]])
+    func `the list from before an edit outlasts restarts, until an epoch has the new one`(
+        version: Int64, voters: [Int64]
+    ) throws {
+        try follow(start())
+        var files = SimulatedFiles(disk: disk)
+        try Self.members(1, 2, 3, version: max(version, 1 << 32)).save(to: &files)
+        func edited(_ ids: [Int64]) -> StoredMembership {
+            StoredMembership(
+                committed: .init(voters: ids.map { ServerID($0) }, version: Zxid(version)))
+        }
+        for _ in 0..<2 { #expect(try leaderVoters(listed: edited(voters)) == [1, 2, 3]) }
+
+        try start(listed: edited(voters)).state.save(
+            leaderVoters: voters.map { ServerID($0) }, in: &files)
+        #expect(try leaderVoters(listed: edited(voters)) == voters)
+        #expect(try leaderVoters(listed: edited(voters + [6])) == voters)
+    }
+
+    /// Release 2.0.0 did not update `leader-voters` while `reconfigEnabled` was on.
+    @Test(arguments: [false, true])
+    func `a reconfiguration supersedes an outdated record`(mayReconfigure: Bool) throws {
+        try follow(start())
+        var files = SimulatedFiles(disk: disk)
+        try ServerListFile.leaderVoters.save([1, 8, 9].map { ServerID($0) }, in: &files)
+        let current = Self.members(1, 2, 3, version: 1 << 32 | 9)
+        try current.save(to: &files)
+        #expect(try leaderVoters(listed: current, mayReconfigure: mayReconfigure) == [1, 2, 3])
+    }
+
+    @Test func `the record does not count once Apache's server has entered an epoch`() throws {
+        try follow(start())
+        var files = SimulatedFiles(disk: disk)
+        try ServerListFile.leaderVoters.save([1, 8, 9].map { ServerID($0) }, in: &files)
+        #expect(try leaderVoters(listed: Self.members(1, 2, 3)) == [1, 8, 9])
+
+        try EpochFiles.save(accepted: 2, current: 2, in: &files)
+        #expect(try leaderVoters(listed: Self.members(1, 2, 3)) == nil)
+    }
+
+    @Test func `the file sole-voter becomes a record of this server alone`() throws {
+        try follow(start())
+        var files = SimulatedFiles(disk: disk)
+        try ServerListFile.soleVoter.valid(in: 1).save([ServerID(1)], in: &files)
+        for _ in 0..<2 { #expect(try leaderVoters(listed: Self.members(1, 2, 3)) == [1]) }
+        #expect(disk.sizes[ServerListFile.soleVoter.name] == nil)
+    }
+
+    @Test func `the log's proposed list replaces one whose snapshot never arrived`() {
+        var notes: [StartupNote] = []
+        let committed = Self.members(1, 2, 3, version: 1 << 32).committed
+        let logged = Self.members(1, 2, 4, version: 1 << 32 | 5).committed
+        let stored = StoredMembership(
+            committed: committed, proposed: Self.members(1, 2, version: 2 << 32 | 1).committed)
+        let resolved = StoredMembership.resolve(
+            listed: Self.members(1, 2, 3), stored: stored, logged: logged,
+            committed: Zxid(1 << 32 | 4), discarding: nil, notes: &notes)
+        #expect(resolved.committed == committed && resolved.proposed == logged)
     }
 
     @Test func `without a record of earlier lists only a file with later ids is refused`() throws {

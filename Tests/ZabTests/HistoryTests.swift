@@ -76,6 +76,20 @@ struct HistoryTests {
         for other in [behind, ahead, alike] { #expect(!interrupted.conflicts(with: other)) }
     }
 
+    /// Epoch 36 was established without a transaction, and superseded the end of another member's log.
+    @Test func `a member keeps its rank if its leader has missed its epoch`() {
+        var stored = lineage(of: 1...35)
+        stored.enter(37, nonce: 137, after: zxid(35, 9))
+        var recovered = QuorumPeer.Recovered(lastZxid: zxid(35, 9))
+        (recovered.acceptedEpoch, recovered.currentEpoch) = (37, 36)
+        recovered.summary = LogSummary(lineage: stored, last: zxid(35, 9), committed: zxid(35, 9))
+        let interrupted = PeerBench(3, recovered: recovered).peer.summary
+
+        let longer = LogSummary(
+            lineage: lineage(of: 1...35), last: zxid(35, 12), committed: zxid(35, 8))
+        #expect(interrupted.isAhead(of: longer) && !interrupted.conflicts(with: longer))
+    }
+
     @Test func `such a member still conflicts with a later one that lacks its writes`() {
         let interrupted = summary(atEndOf: 35, storing: lineage(of: 1...102))
         var forked = lineage(of: 1...30)

@@ -51,7 +51,10 @@ extension PeerBench {
         recovered.currentEpoch = summary.lineage.epochs.last?.number ?? 0
         recovered.acceptedEpoch = recovered.currentEpoch
         (recovered.summary, recovered.history) = (summary, summary.history)
-        (recovered.leaderVoters, recovered.lostVoters) = (summary.leaderVoters, summary.lostVoters)
+        recovered.lostVoters = summary.lostVoters
+        if !summary.leaderVoters.isEmpty {
+            recovered.leaderList = QuorumVerifier(majorityOf: summary.leaderVoters)
+        }
         recovered.condition =
             condition ?? (summary.standing == .complete ? .complete : .recovering(hadData: false))
         self.init(id, recovered: recovered) {

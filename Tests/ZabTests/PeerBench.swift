@@ -35,6 +35,8 @@ struct PeerBench: ~Copyable {
                 voters: (1...3).map { ServerID($0) }, observers: isObserver ? [ServerID(id)] : []))
         // Time is simulated, and short ticks keep the numbers in the tests readable.
         settings.tickTime = 100
+        // The other rules must also hold at a site that lets a majority bootstrap.
+        settings.bootstrap = BootstrapPolicy(partners: .quorum(afterMilliseconds: nil))
         change(&settings)
         storage = Storage(QuorumPeer(settings, recovered ?? QuorumPeer.Recovered(lastZxid: .zero)))
     }

@@ -24,6 +24,46 @@ struct ReconfigurationTests {
         Proposal(zxid: zxid, bytes: ByteBuffer(integer: zxid.rawValue))
     }
 
+    // MARK: A catch-up
+
+    /// Server 1, which has 5:7, and gets a DIFF from the leader of epoch 6.
+    private func catchingUp(withProposed stale: Zxid? = nil) -> PeerBench {
+        var bench = PeerBench(1, with: .complete()) {
+            $0.mayReconfigure = true
+            $0.proposedEnsemble = stale.map { .init(voters: servers(1, 3), version: $0) }
+        }
+        var leader = LogSummary.complete(upTo: zxid(5, 20))
+        bench.hear(3, leader)
+        _ = bench.pass(200)
+        bench.step(.leaderConnected(LinkID(1)))
+        leader.lineage.enter(6, nonce: 66, after: leader.last)
+        _ = bench.fromLeader(.leaderInfo(zxid(6, 0), protocolVersion: 0x1_0000, summary: leader))
+        bench.step(.epochsSaved)
+        _ = bench.fromLeader(.diff(leader.last))
+        return bench
+    }
+
+    /// Otherwise an interrupted learner could lead with quorums of the first and the third list.
+    @Test func `a second list in a history shows that the first is committed`() {
+        var bench = catchingUp()
+        _ = bench.fromLeader(.proposal(change(zxid(5, 8), to: [3, 4, 5])))
+        #expect(bench.peer.membership.committed.voters == servers(1, 2, 3))
+
+        _ = bench.fromLeader(.proposal(change(zxid(5, 9), to: [1, 2])))
+        #expect(bench.peer.membership.committed.voters == servers(3, 4, 5))
+        #expect(bench.peer.membership.proposed?.voters == servers(1, 2))
+    }
+
+    @Test(arguments: [zxid(5, 8), zxid(5, 9), zxid(5, 15)])
+    func `a proposal that is not in the history gives way to one that is`(stale: Zxid) {
+        var bench = catchingUp(withProposed: stale)
+        _ = bench.fromLeader(.proposal(proposal(zxid(5, 8))))
+        _ = bench.fromLeader(.proposal(change(zxid(5, 9), to: [1, 2])))
+
+        #expect(bench.peer.membership.committed.voters == servers(1, 2, 3))
+        #expect(bench.peer.membership.proposed?.voters == servers(1, 2))
+    }
+
     // MARK: The leader
 
     /// Server 3, which leads epoch 10 with the servers 1 and 2, and is followed by 4 without a vote.

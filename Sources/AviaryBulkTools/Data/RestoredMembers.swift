@@ -106,9 +106,6 @@ struct RestoredMembers {
 extension DataTree {
     /// The members in `/zookeeper/config`; nil for a standalone server's tree.
     var loggedMembers: EnsembleConfiguration? {
-        guard let text = find(ReservedPath.config).flatMap({ data(of: $0) }), !text.isEmpty else {
-            return nil
-        }
-        return try? EnsembleConfiguration(received: ByteString(text))
+        try? EnsembleConfiguration(received: configurationText)
     }
 }

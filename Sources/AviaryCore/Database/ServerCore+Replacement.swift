@@ -21,8 +21,9 @@ extension ServerCore {
         defer { leave(&output) }
         // An Apache leader's snapshot is fuzzy: it may contain transactions that are sent after it.
         database.foreignUntil = tree.snapshot.newestVisibleZxid
+        let members = tree.configurationText
         incomingTree = consume tree
-        drive(.snapshotReceived(zxid, link))
+        drive(.snapshotReceived(zxid, link, members: members))
         if !peer.isReplacingLog { incomingTree = nil }
     }
 

@@ -102,7 +102,11 @@ extension ServerCore {
             case .append(let run):
                 if !isLeading { pipeline.awaitCommit(of: run, isInStep: isInStep, &context) }
                 if log(run) { isSnapshotDue = true }
-            case .commit(let zxid), .adopt(let zxid): commit(upTo: zxid)
+            case .commit(let zxid): commit(upTo: zxid)
+            case .adopt(let zxid):
+                commit(upTo: zxid)
+                // Learners take the committed list from this tree, which may now have a proposed one.
+                if peer.membership.proposed != nil { describeEnsemble() }
             case .startEpoch(let zxid):
                 pipeline.startEpoch(zxid)
                 database.tree.startEpoch(zxid)

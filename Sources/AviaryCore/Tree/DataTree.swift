@@ -224,6 +224,11 @@ package struct DataTree: ~Copyable, Sendable {
         lastProcessedZxid = max(lastProcessedZxid, zxid)
     }
 
+    /// The data of `/zookeeper/config`.
+    package var configurationText: ByteString {
+        ByteString(find(ReservedPath.config).flatMap { data(of: $0) } ?? [])
+    }
+
     /// Sets the data of `/zookeeper/config`, which the digest does not cover.
     ///
     /// - Parameter time: wall clock, milliseconds since 1970.

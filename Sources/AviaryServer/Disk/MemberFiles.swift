@@ -57,7 +57,7 @@ struct MemberFiles: ~Copyable, Sendable {
     }
 
     mutating func save(leaderVoters: [ServerID]) throws(StorageError) {
-        try ServerListFile.leaderVoters.save(leaderVoters, in: &epochFiles)
+        try state.save(leaderVoters: leaderVoters, in: &epochFiles)
     }
 
     func checkSameEnsemble() throws(StorageError) { try state.checkSameEnsemble() }

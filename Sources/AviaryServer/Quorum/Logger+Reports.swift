@@ -43,6 +43,14 @@ extension Logger {
                 log that is left. If they were members before, any acknowledged writes after it are lost
                 """,
                 metadata: ["last": "\(last)", "servers": "\(servers.text)"])
+        case .quorumLeftOut(let last, let servers):
+            warning(
+                """
+                after an edit of the members, this election leaves out a quorum of the last leader's voters, \
+                which are removed, down or empty; ending all sessions. Any writes that only they have \
+                acknowledged are lost, so keep their disks
+                """,
+                metadata: ["last": "\(last)", "servers": "\(servers.text)"])
         case .handingOver(let servers):
             notice(
                 "handing over to a voter with a higher priority",

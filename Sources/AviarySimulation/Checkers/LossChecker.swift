@@ -10,12 +10,26 @@ struct LossChecker {
     /// The sessions that were proposed since the last report; nil until there is one.
     fileprivate var recent: Set<SessionID>?
     fileprivate var latestEpoch: UInt32 = 0
+    /// Whether a member has crashed after it entered an epoch, and before it removed its marker. It is
+    /// then recovering again, although it has lost nothing.
+    var hasOutlastingMarker = false
 
     mutating func noteEstablished(_ epoch: UInt32) { latestEpoch = max(latestEpoch, epoch) }
 }
 
 extension Simulator {
     func noteLossReport(by server: LiveServer) {
+        // A voter that has never served cannot show that, and may be a quorum with a removed one.
+        let removesBesideEmptyVoter =
+            knobs.removesVoterByHand && checker.replicas.contains(where: \.isRecovering)
+        let mayLookLost =
+            statistics[.disksEmptied] + statistics[.filesDamaged] > 0 || mayHaveTwoHistories
+            || losses.hasOutlastingMarker || removesBesideEmptyVoter
+        if !mayLookLost, server.last > .zero {
+            fail(
+                .endedOnlyAfterLoss,
+                "\(members[server.member].id) reports a loss, and no disk has lost anything")
+        }
         losses.doomed.append((server.core.tree.sessions.keys.sorted(), losses.latestEpoch))
         losses.recent = []
     }

@@ -59,6 +59,9 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     case dialsSilentMasters = "dials-silent-masters"
     case keepsSessions = "keeps-sessions"
     case forgetsLosses = "forgets-losses"
+    case ignoresSnapshotList = "ignores-snapshot-list"
+    case ignoresAnnouncedList = "ignores-announced-list"
+    case skipsLoggedLists = "skips-logged-lists"
 
     /// The rules of the protocol that this bug turns off.
     var safeguards: Set<Safeguard> {
@@ -82,6 +85,9 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .dialsSilentMasters: [.masterOrder]
         case .keepsSessions: [.lossMark]
         case .forgetsLosses: [.lossSuccession]
+        case .ignoresSnapshotList: [.snapshotList]
+        case .ignoresAnnouncedList: [.announcedList]
+        case .skipsLoggedLists: [.loggedLists]
         default: []
         }
     }
@@ -140,6 +146,10 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .dialsSilentMasters: "an observer waits long for a master that has not voted"
         case .keepsSessions: "a leader keeps the sessions although writes may be lost"
         case .forgetsLosses: "a leader keeps the sessions that its predecessor had yet to end"
+        case .ignoresSnapshotList: "a learner installs a snapshot, and keeps its older member list"
+        case .ignoresAnnouncedList:
+            "a learner overlooks an uncommitted reconfiguration that a snapshot covers"
+        case .skipsLoggedLists: "a learner that logs two reconfigurations forgets the first"
         case .holdsLocalWrites: "a member holds a local session that has writes in flight"
         case .forgetsLeaderList:
             "a member assumes that its last leader had the voters that its file has now"

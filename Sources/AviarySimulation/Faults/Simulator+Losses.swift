@@ -163,7 +163,9 @@ extension Simulator {
     /// Starts the run as a single server that grows into an ensemble.
     func beginGrown() {
         guard let (image, end) = diskOfAnother(voters: 1) else { return }
-        members[0].image = image
+        // That server ran without peers, but started as a member does.
+        let files = image.files.filter { $0.name != EpochFiles.member }
+        members[0].image = SimulatedDisk.Image(files: files)
         checker.begins(with: end, at: 0)
     }
 

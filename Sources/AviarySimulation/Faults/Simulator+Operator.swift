@@ -31,7 +31,7 @@ extension Simulator {
                     .shouldNotBeTriggered,
                     "\(id) reports a conflict with \(conflict.other), and there is one history")
             }
-        case .writesMayBeLost: noteLossReport(by: server)
+        case .writesMayBeLost, .quorumLeftOut: noteLossReport(by: server)
         case .duplicateID(let other):
             fail(.shouldNotBeTriggered, "\(id) reports that two servers are \(other)")
         case .excluded, .steppedDown(.committedMissing): server.isExcluded = true

@@ -120,8 +120,7 @@ extension Simulator {
             }
             report(.epochsSaved, to: server)
         case .saveSummary(let summary): try server.state.save(summary, in: &files)
-        case .saveLeaderVoters(let list):
-            try ServerListFile.leaderVoters.save(list, in: &files)
+        case .saveLeaderVoters(let list): try server.state.save(leaderVoters: list, in: &files)
         case .saveMembership(let membership):
             try server.state.save(membership, in: &files)
             members[server.member].membership = membership

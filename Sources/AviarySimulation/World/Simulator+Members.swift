@@ -78,7 +78,8 @@ extension Simulator {
             files: SimulatedFiles(disk: member.logDisk), preallocateBytes: knobs.preallocateBytes,
             sizeLimitBytes: knobs.logSizeLimitBytes, lastZxid: tree.lastProcessedZxid)
         var recovered = withInjectedBug(startup.recovered)
-        if sabotage == .forgetsLeaderList { recovered.leaderVoters = member.quorum.ensemble.voters }
+        if sabotage == .forgetsLeaderList { recovered.leaderList = member.quorum.ensemble.verifier }
+        if hadRecoveringFile, recovered.currentEpoch > 0 { losses.hasOutlastingMarker = true }
         var quorum = member.quorum
         quorum.ensemble = startup.membership.committed
         quorum.proposedEnsemble = startup.membership.proposed

@@ -48,8 +48,6 @@ package struct MemberStartup: Sendable {
     /// Whether this member's data has diverged from its ensemble while it ran alone, so that it
     /// must start a new history.
     private var beginsHistory = false
-    /// What an edit of the members means for the next election, if this startup is the first to see it.
-    private var edit: MemberEdit?
 
     package init(_ settings: Settings) {
         self.settings = settings
@@ -160,7 +158,7 @@ package struct MemberStartup: Sendable {
         let stored = try StoredMembership.load(from: files)
         try noteCorruptFiles(stored, in: files)
         try resolveMembership(stored, tree)
-        loadVoters(stored, in: files)
+        loadLostVoters(in: files)
         let nonce = Lineage.Epoch.nonce(settings.recovery.hashSeed)
         if try StandaloneInterlude.hasWritten(upTo: last, in: files) {
             if let summary = recovered.summary {
@@ -184,38 +182,37 @@ package struct MemberStartup: Sendable {
             )
         }
         if beginsHistory { recovered.history = HistoryID(value: nonce) }
-        try noteEdit(since: stored, in: files)
+        recovered.leaderList = try leaderList(stored, in: files)
     }
 
-    /// Compares the voters that this member starts with to those that made its last writes.
-    private mutating func noteEdit<Files: FileSystem & ~Copyable>(
-        since stored: StoredMembership?, in files: borrowing Files
-    ) throws(StorageError) {
-        let names = try files.list().map(\.name)
+    /// See `Recovered.leaderList`.
+    private mutating func leaderList<Files: FileSystem & ~Copyable>(
+        _ stored: StoredMembership?, in files: borrowing Files
+    ) throws(StorageError) -> QuorumVerifier? {
+        let (names, last) = (try files.list().map(\.name), recovered.lastZxid)
+        guard last > .zero || recovered.currentEpoch > 0 else { return nil }
+
         let wasNeverMember =
-            names.contains(NewestLog.fileName) && !names.contains(EpochFiles.member)
-        let former: QuorumVerifier?
-        if try StandaloneInterlude.hasWritten(upTo: recovered.lastZxid, in: files) || wasNeverMember
+            !names.contains(EpochFiles.member)
+            && (names.contains(NewestLog.fileName) || last > .zero && recovered.currentEpoch == 0)
+        let soleVoter = ServerListFile.soleVoter.valid(in: recovered.currentEpoch).load(in: files)
+        if try StandaloneInterlude.hasWritten(upTo: last, in: files) || wasNeverMember
+            || soleVoter == [settings.server]
         {
-            former = QuorumVerifier(majorityOf: [settings.server])
-        } else if settings.mayReconfigure {
-            // A list with a version comes from the ensemble, and only one without from an edit.
-            former = membership.committed.version == .zero ? stored?.committed.verifier : nil
-        } else {
-            let voters = recovered.leaderVoters
-            former = voters.isEmpty ? nil : QuorumVerifier(majorityOf: voters)
-        }
-        edit = former.flatMap {
-            MemberEdit(from: $0, to: membership.committed.voters, on: settings.server)
+            return QuorumVerifier(majorityOf: [settings.server])
         }
 
-        let record = ServerListFile.soleVoter.valid(in: recovered.currentEpoch).load(in: files)
-        recovered.wasAlone = edit == .leavesSolitude || record == [settings.server]
-        guard case .removesQuorum(let removed) = edit else { return }
-        recovered.lostVoters = Set(recovered.lostVoters).union(removed).sorted()
-        notes.notice(
-            "zoo.cfg no longer lists a quorum of the former voters, which may have later writes; "
-                + "if this member leads, it ends all sessions")
+        // Apache's server updates neither the lineage nor the records, when it enters an epoch.
+        if let epoch = recovered.summary?.lineage.epochs.last, epoch.number < recovered.currentEpoch
+        {
+            return nil
+        }
+        let recorded = ServerListFile.leaderVoters.load(in: files)
+        if recorded == nil {
+            notes.warning("ignoring the corrupt file \(ServerListFile.leaderVoters.name)")
+        }
+        return LeaderList.resolve(
+            recorded: recorded ?? [], stored: stored?.committed, current: membership.committed)
     }
 
     private mutating func condition<Files: FileSystem & ~Copyable>(
@@ -241,21 +238,8 @@ package struct MemberStartup: Sendable {
         return isSuspect ? .suspect : .complete
     }
 
-    /// Loads the voters of the last leader, and those that an operator has declared lost.
-    private mutating func loadVoters<Files: FileSystem & ~Copyable>(
-        _ stored: StoredMembership?, in files: borrowing Files
-    ) {
-        if settings.mayReconfigure {
-            // Until the first reconfiguration, an edited file overrules the stored members.
-            if let stored, membership.committed.version == .zero, stored.latest.version.counter == 0
-            {
-                recovered.leaderVoters = stored.committed.voters
-            }
-        } else if let voters = ServerListFile.leaderVoters.load(in: files) {
-            recovered.leaderVoters = voters
-        } else {
-            notes.warning("ignoring the corrupt file \(ServerListFile.leaderVoters.name)")
-        }
+    /// Loads the voters that an operator has declared lost.
+    private mutating func loadLostVoters<Files: FileSystem & ~Copyable>(in files: borrowing Files) {
         guard let lost = ServerListFile.lostVoters.valid(in: recovered.currentEpoch).load(in: files)
         else {
             return notes.warning(
@@ -313,8 +297,7 @@ package struct MemberStartup: Sendable {
     private mutating func resolveMembership(_ stored: StoredMembership?, _ tree: borrowing DataTree)
         throws(StorageError)
     {
-        let text = tree.find(ReservedPath.config).flatMap { tree.data(of: $0) } ?? []
-        var logged = try? EnsembleConfiguration(received: ByteString(text))
+        var logged = try? EnsembleConfiguration(received: tree.configurationText)
         // A restored tree still lists the members of its source ensemble, so ignore that list.
         if let first = recovered.summary?.lineage.epochs.first, first.base == .zero,
             Int64(logged?.version.epoch ?? 0) < first.number
@@ -358,28 +341,37 @@ package struct MemberStartup: Sendable {
         return hasData && stored == nil ? settings.former?.members : former
     }
 
+    /// The membership to store with a new history. A list that an edit has cut down to this server is
+    /// stored without its version, so that it does not pass for the last leader's.
+    private var newMembership: StoredMembership {
+        let voters = membership.committed.voters
+        guard voters == [settings.server], recovered.leaderList?.voters != voters else {
+            return membership
+        }
+        var edited = membership
+        edited.update(committed: membership.committed.versioned(.zero), proposed: nil)
+        return edited
+    }
+
     /// Persists the startup state. The evidence that a new history is needed (the old membership,
     /// or the `standalone` file) is overwritten or removed last, so that a restart after a crash
     /// reaches the same decision.
     private func store<Files: FileSystem & ~Copyable>(in files: inout Files) throws(StorageError) {
         if recovered.condition.isRecovering { try RecoveringFile.write(in: &files) }
-        switch edit {
-        case .leavesSolitude:
-            try ServerListFile.soleVoter.valid(in: recovered.currentEpoch)
-                .save([settings.server], in: &files)
-        case .removesQuorum:
-            try ServerListFile.lostVoters.valid(in: recovered.currentEpoch)
-                .save(recovered.lostVoters, in: &files)
-        case nil: break
+        if let voters = recovered.leaderList?.voters,
+            ServerListFile.leaderVoters.load(in: files) != voters
+        {
+            try ServerListFile.leaderVoters.save(voters, in: &files)
         }
         try EpochFiles.save(
             accepted: recovered.acceptedEpoch, current: recovered.currentEpoch, in: &files)
         if beginsHistory, let history = recovered.history {
             if let summary = recovered.summary { try LineageFile.save(summary, in: &files) }
             try HistoryFile.save(history, in: &files)
-            if try files.contains(StoredMembership.name) { try membership.save(to: &files) }
+            if try files.contains(StoredMembership.name) { try newMembership.save(to: &files) }
         }
-        try files.removeDurably([StandaloneInterlude.name])
+        try LeaderList.retireEditedList(for: membership, in: &files)
+        try files.removeDurably([StandaloneInterlude.name, ServerListFile.soleVoter.name])
     }
 }
 

@@ -37,7 +37,6 @@ package struct MemberState: Sendable {
         try files.removeDurably([StandaloneInterlude.name])
         try files.removeDurably([
             RecoveringFile.name, Repair.marker, TornBatch.marker, ServerListFile.lostVoters.name,
-            ServerListFile.soleVoter.name,
         ])
         repair = nil
     }
@@ -71,6 +70,13 @@ package struct MemberState: Sendable {
     {
         membership.update(committed: members.committed, proposed: members.proposed)
         try membership.save(to: &files)
+    }
+
+    package func save<Files: FileSystem & ~Copyable>(
+        leaderVoters: [ServerID], in files: inout Files
+    ) throws(StorageError) {
+        try ServerListFile.leaderVoters.save(leaderVoters, in: &files)
+        try LeaderList.retireEditedList(for: membership, in: &files)
     }
 
     /// Rebuilds the tree from the snapshots and the log.

@@ -7,9 +7,9 @@ package struct ServerListFile: Sendable {
     /// See `LogSummary.leaderVoters`.
     package static let leaderVoters = ServerListFile(name: "leader-voters")
     /// The voters whose data an operator has declared lost with `aviary data accept-loss`, or has given
-    /// up by removing a quorum of them.
+    /// up with `aviary data recover-quorum`.
     package static let lostVoters = ServerListFile(name: "lost-voters")
-    /// This server's id, if it `Recovered.wasAlone`.
+    /// Release 2.0.0 wrote this server's id here if it had run alone. A start moves it to `leaderVoters`.
     package static let soleVoter = ServerListFile(name: "sole-voter")
 
     package let name: String

@@ -45,11 +45,13 @@ package enum StandaloneInterlude {
     private static func leavesQuorum<Files: FileSystem & ~Copyable>(
         _ server: ServerID, in files: borrowing Files
     ) throws(StorageError) -> Bool {
-        let recorded = ServerListFile.leaderVoters.load(in: files) ?? []
         let stored = try StoredMembership.load(from: files)
-        let voters = recorded.isEmpty ? stored?.latest.voters ?? [] : recorded
-        if voters.isEmpty { return false }
-        return MemberEdit(from: QuorumVerifier(majorityOf: voters), to: [server], on: server) != nil
+        let last = LeaderList.resolve(
+            recorded: ServerListFile.leaderVoters.load(in: files) ?? [], stored: stored?.committed,
+            current: nil)
+        return [last, stored?.proposed?.verifier].contains { list in
+            list.map { $0.isQuorum($0.voters.filter { $0 != server }) } == true
+        }
     }
 
     /// The zxid after which the ensemble may have committed writes that this server lacks; nil if it has

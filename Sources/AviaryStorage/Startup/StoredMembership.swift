@@ -94,6 +94,11 @@ extension StoredMembership {
             if stored == nil {
                 (found.addresses, found.voterLists) = (logged.electionAddresses, [])
             }
+        } else if let logged, logged.version.counter > 0, logged.version > found.committed.version,
+            stored != nil
+        {
+            // A list is stored before its snapshot, so a crash can leave it in place of the log's own.
+            found.update(committed: found.committed, proposed: logged)
         }
         let version = found.latest.version
         // A configuration's version is a zxid. If its counter is 0, no reconfig transaction

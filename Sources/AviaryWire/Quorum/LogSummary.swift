@@ -65,7 +65,7 @@ package struct LogSummary: Hashable, Sendable {
     /// The sender's history id.
     package var history: HistoryID?
     /// The voters by which the sender's last leader counted quorums. Empty if they are unknown, or
-    /// if reconfiguration keeps the members' lists equal.
+    /// if reconfiguration is on and they are those of its own list.
     package var leaderVoters: [ServerID] = []
     /// The voters whose data an operator has declared lost.
     package var lostVoters: [ServerID] = []

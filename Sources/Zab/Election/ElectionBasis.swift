@@ -7,11 +7,14 @@ struct Attendance {
     let present: [(id: ServerID, summary: LogSummary?)]
     /// Whether reconfiguration is off, so that each member goes by its own file.
     private let isStatic: Bool
+    /// This server's `Recovered.leaderList`. Unlike a summary, it may have the weights and groups.
+    private let leaderList: QuorumVerifier?
 
     init(
         _ servers: [(id: ServerID, summary: LogSummary?)], in verifier: QuorumVerifier,
-        isStatic: Bool = false
+        isStatic: Bool = false, leaderList: QuorumVerifier? = nil
     ) {
+        self.leaderList = leaderList
         self.isStatic = isStatic
         self.verifier = verifier
         present = servers.filter { verifier.voters.contains($0.id) }
@@ -53,11 +56,41 @@ struct Attendance {
         let lists = verifier.lists
         let edited = known.filter { !lists.map(\.voters).contains($0) }
         // The weights and groups of those lists are unknown.
-        if !edited.isEmpty, lists.contains(where: { $0 != QuorumVerifier(majorityOf: $0.voters) }) {
-            return true
-        }
+        if !edited.isEmpty, !verifier.isMajority { return true }
         return (edited.map(QuorumVerifier.init(majorityOf:)) + lists).contains { list in
             list.isQuorum(list.voters.filter { !complete.contains($0) })
+        }
+    }
+
+    /// The list of the latest leader that a complete voter has followed.
+    private var lastLeaderList: QuorumVerifier? {
+        let records = present.compactMap(\.summary).filter { $0.standing == .complete }
+        let epoch = records.map(\.epoch).max()
+        let lists = records.filter { $0.epoch == epoch }.map(\.leaderVoters).filter { !$0.isEmpty }
+        if let leaderList, lists.contains(leaderList.voters) { return leaderList }
+        return lists.first.map(QuorumVerifier.init(majorityOf:))
+    }
+
+    /// The voters of the last leader that are not present and complete, if they were a quorum of its list.
+    /// After an edit of the files that can be so although a quorum of this list is complete.
+    var leftOutQuorum: [ServerID]? {
+        guard let list = lastLeaderList else { return nil }
+        // Counting heads in place of unknown weights would turn an ordinary quorum into a loss.
+        let vouching = list.isMajority && !verifier.isMajority ? verifier.voters : voters(.complete)
+        let missing = list.voters.filter { !vouching.contains($0) }
+        return list.isQuorum(missing) ? missing : nil
+    }
+
+    /// Whether a complete voter has had the data to itself, after a restore or by running alone, and no
+    /// voter knows of anything later. The recovering voters are then new, and have lost nothing.
+    var hasOnlyCopy: Bool {
+        let newest = present.compactMap(\.summary).map { max($0.last, $0.committed) }.max()
+        return present.contains { id, summary in
+            guard let summary, summary.standing == .complete,
+                max(summary.last, summary.committed) == newest
+            else { return false }
+            let wasAlone = summary.leaderVoters == [id] && verifier.current.voters != [id]
+            return wasAlone || summary.isRestored
         }
     }
 
@@ -65,7 +98,7 @@ struct Attendance {
     /// wait.
     func basis(mayFound: Bool) -> ElectionBasis? {
         guard verifier.isQuorum(present.map(\.id)) else { return nil }
-        if !mayMissWrites { return .quorum }
+        if !mayMissWrites { return leftOutQuorum == nil ? .quorum : .editedList }
         if areAllNew { return absent.isEmpty || mayFound ? .bootstrap : nil }
         return awaited.isEmpty && voters(.damaged).isEmpty ? .bestSurvivor : nil
     }
@@ -79,4 +112,6 @@ enum ElectionBasis: Hashable, Sendable {
     case bootstrap
     /// Writes may be lost, but no absent voter can bring them back.
     case bestSurvivor
+    /// Writes may be lost, because an operator's edit has left out a quorum of the last leader's voters.
+    case editedList
 }

@@ -32,17 +32,16 @@ struct DurableState: Sendable {
     /// The configurations that elections and quorums use.
     private(set) var membership: Membership
     var condition: DataCondition
-    /// See `LogSummary.leaderVoters`.
-    private var leaderVoters: [ServerID]
+    /// See `Recovered.leaderList`.
+    private(set) var leaderList: QuorumVerifier?
     /// See `Recovered.lostVoters`.
     private var lostVoters: [ServerID]
-    /// See `Recovered.wasAlone`.
-    private(set) var wasAlone: Bool
     /// The last epoch in which this process has served.
     private(set) var servedEpoch: Int64?
     private let leaderTimeout: Int64
     private let incarnation: UInt64
     private let logsMoves: Bool
+    private let keepsListsInStep: Bool
     /// False in a standalone server, which has no learners.
     var keepsHistory = true
     /// When the last held client connection is closed.
@@ -62,13 +61,13 @@ struct DurableState: Sendable {
 
     init(_ recovered: QuorumPeer.Recovered, _ settings: QuorumSettings) {
         membership = settings.membership
-        leaderVoters = recovered.leaderVoters
+        leaderList = recovered.leaderList
         condition = recovered.condition
         lostVoters = recovered.lostVoters
-        wasAlone = recovered.wasAlone
         leaderTimeout = settings.silenceLimit
         incarnation = settings.incarnation
         logsMoves = settings.holdsConnections
+        keepsListsInStep = settings.applies(.loggedLists)
         historyID = recovered.history
         isLineageStored = recovered.summary != nil
         appended = recovered.lastZxid
@@ -115,9 +114,7 @@ struct DurableState: Sendable {
     }
 
     /// Whether a marker on disk has to be removed once this member has entered an epoch.
-    var hasMarker: Bool {
-        condition.isRecovering || condition == .torn || !lostVoters.isEmpty || wasAlone
-    }
+    var hasMarker: Bool { condition.isRecovering || condition == .torn || !lostVoters.isEmpty }
 
     /// The summary of this member's log, as reported to other members.
     var summary: LogSummary {
@@ -138,6 +135,13 @@ struct DurableState: Sendable {
         return summary
     }
 
+    /// See `LogSummary.leaderVoters`. A member that has missed a reconfiguration must not make its
+    /// outdated list look like one from before an edit.
+    private var leaderVoters: [ServerID] {
+        guard let voters = leaderList?.voters else { return [] }
+        return membership.mayChange && voters == membership.committed.voters ? [] : voters
+    }
+
     /// The part of the stored lineage that this log has reached. The rest is a leader's, whose
     /// history has not arrived.
     private var lineageOfLog: Lineage {
@@ -147,8 +151,12 @@ struct DurableState: Sendable {
         var reached = lineage
         reached.removeAll(from: epoch + 1)
 
-        // Without its own epoch, this log would rank below shorter ones, and conflict with them.
-        if hasData, lineage.mayHaveForgotten(UInt32(truncatingIfNeeded: epoch)) {
+        // Without its own epoch, this log would rank below shorter ones, and conflict with them. A leader
+        // may have forgotten that epoch, or have missed it if it has no transactions.
+        let number = UInt32(truncatingIfNeeded: epoch)
+        if appended > .zero
+            ? !reached.contains(number) : hasData && lineage.mayHaveForgotten(number)
+        {
             let least = LogSummary(logEndingWith: appended, in: epoch)
             for own in least.lineage.epochs { reached.append(own) }
         }
@@ -189,8 +197,9 @@ struct DurableState: Sendable {
         precondition(!isReplacing, "a log that is replaced is not added to")
         precondition(run.first > appended, "a log only grows at its end")
 
-        // A configuration counts for quorums as soon as it is logged.
-        if let next = run.configuration { propose(next, into: &effects) }
+        if run.reconfiguration != nil || membership.proposed != nil {
+            noteMembers(in: run, into: &effects)
+        }
 
         // A leader that does not send its lineage shows a new epoch only by its zxids.
         if let last = lineage.epochs.last, last.number < Int64(run.first.epoch) {
@@ -272,7 +281,8 @@ struct DurableState: Sendable {
 
     /// Records that a quorum has entered this epoch. Everything in the tree is then committed,
     /// including data loaded from a snapshot or the log at startup, which had no COMMIT.
-    mutating func hasEstablished(_ epoch: Int64) {
+    mutating func hasEstablished(_ epoch: Int64, into effects: inout [QuorumPeer.Effect]) {
+        endSolitude(into: &effects)
         servedEpoch = epoch
         committed = max(committed, Zxid(epoch: epoch), applied)
     }
@@ -371,7 +381,6 @@ struct DurableState: Sendable {
         if saving.isEntry {
             if condition != .suspect { condition = .complete }
             lostVoters = []
-            wasAlone = false
         }
         self.saving = nil
     }
@@ -413,6 +422,27 @@ extension DurableState {
         if membership.propose(next) { announceMembers(into: &effects) }
     }
 
+    /// Keeps the lists in step with the log, to which a run is about to be appended. A list counts for
+    /// quorums as soon as it is logged.
+    private mutating func noteMembers(in run: ProposalRun, into effects: inout [QuorumPeer.Effect])
+    {
+        let next = run.configuration
+        if let earlier = membership.proposed, earlier != next, earlier.version.counter > 0,
+            keepsListsInStep
+        {
+            // A history that passes a proposal without it, or has a list in its place, has superseded it.
+            let isPassed = earlier.version > appended && earlier.version <= run.last
+            if isPassed || next != nil { withdrawLostProposal(into: &effects) }
+
+            // Otherwise it is in the log, and a leader proposes a list only after the last is committed.
+            // A catch-up shows that in no other way. Without a leader's lineage, the first is not certain.
+            if next != nil, membership.proposed != nil, lineage.epochs.last?.nonce ?? 0 != 0 {
+                activate(earlier, into: &effects)
+            }
+        }
+        if let next { propose(next, into: &effects) }
+    }
+
     /// Commits a configuration.
     ///
     /// - Returns: whether the membership changed.
@@ -424,7 +454,9 @@ extension DurableState {
         let isNews = membership.commit(next, overrules: overrules)
         if isNews { announceMembers(into: &effects) }
         // A quorum of a reconfiguration's voters has all earlier writes, whoever acknowledged them.
-        if isNews, membership.mayChange, next.version.counter > 0 { leaderVoters = [] }
+        if isNews, membership.mayChange, next.version.counter > 0, leaderList != nil {
+            record(next, into: &effects)
+        }
         return isNews
     }
 
@@ -432,11 +464,29 @@ extension DurableState {
     mutating func noteLeaderList(
         _ list: EnsembleConfiguration, into effects: inout [QuorumPeer.Effect]
     ) {
-        // A reconfiguration would outdate the record, and the stored membership takes its place.
-        if membership.mayChange { leaderVoters = [] }
-        guard !membership.mayChange, leaderVoters != list.voters else { return }
-        leaderVoters = list.voters
-        effects.append(.saveLeaderVoters(leaderVoters))
+        if wasAlone { return }
+        // A reconfiguration's list may be only proposed, and is recorded when it is committed.
+        let isReconfigured = membership.mayChange && list.version.counter > 0
+        record(isReconfigured ? membership.committed : list, into: &effects)
+    }
+
+    /// Whether this member's last writes were its own alone, and an edit has given it other voters.
+    /// Those have nothing to lose until an epoch is established, so entering one does not end this.
+    private var wasAlone: Bool {
+        leaderList?.voters == [membership.server]
+            && membership.committed.voters != [membership.server]
+    }
+
+    /// Call when an epoch is known to be established.
+    mutating func endSolitude(into effects: inout [QuorumPeer.Effect]) {
+        if wasAlone { record(membership.committed, into: &effects) }
+    }
+
+    private mutating func record(
+        _ list: EnsembleConfiguration, into effects: inout [QuorumPeer.Effect]
+    ) {
+        if leaderList?.voters != list.voters { effects.append(.saveLeaderVoters(list.voters)) }
+        leaderList = list.verifier
     }
 
     /// Replaces the proposed configuration with the leader's.

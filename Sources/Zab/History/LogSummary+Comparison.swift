@@ -159,6 +159,12 @@ extension LogSummary {
     /// Whether a leader's history has neither a transaction nor restored data, whatever its epoch.
     var isEmpty: Bool { last <= .zero || last.beginsEpoch && lineage.epochs.last?.base == .zero }
 
+    /// Whether the log is a restored snapshot, and no later epoch is known to be established.
+    var isRestored: Bool {
+        last > .zero && last.beginsEpoch && committed <= last
+            && lineage.epochs.first?.number ?? Int64(last.epoch) >= Int64(last.epoch)
+    }
+
     /// Whether this log would win an election against another.
     func isAhead(of other: LogSummary) -> Bool { rank > other.rank }
 

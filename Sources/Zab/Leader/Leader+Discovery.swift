@@ -109,6 +109,7 @@ extension Leader {
         if stage == .gathering {
             let present = attendance(durable) { $0.phase >= .introduced }
             guard let basis = present.basis(mayFound: peers.mayFound(at: now)) else { return }
+            if basis == .editedList, expected(durable).basis(mayFound: false) == .quorum { return }
             begin(.inviting, at: now)
             establishment?.gathered = present
             chooseEpoch(among: present, on: basis, durable, into: &effects)
@@ -131,10 +132,36 @@ extension Leader {
     private func attendance(
         _ durable: borrowing DurableState, _ condition: (LearnerHandler) -> Bool
     ) -> Attendance {
-        let learners = handlers.filter(condition).map { (id: $0.server, summary: $0.summary) }
-        return Attendance(
+        attendance(durable, of: handlers.filter(condition).map { ($0.server, $0.summary) })
+    }
+
+    private func attendance(
+        _ durable: borrowing DurableState, of learners: [(id: ServerID, summary: LogSummary?)]
+    ) -> Attendance {
+        Attendance(
             [(settings.server, durable.summary)] + learners, in: durable.membership.verifier,
-            isStatic: !durable.membership.mayChange)
+            isStatic: !durable.membership.mayChange, leaderList: durable.leaderList)
+    }
+
+    /// The voters that have come, and those that have elected this server and are on their way. A loss
+    /// must not depend on which of them connects first.
+    private func expected(_ durable: borrowing DurableState) -> Attendance {
+        let come = handlers.filter { $0.phase >= .introduced }.map { ($0.server, $0.summary) }
+        let coming = durable.membership.verifier.voters.filter { id in
+            peers.votes[id]?.leader == settings.server && !peers.unreachable.contains(id)
+                && !come.contains { $0.0 == id }
+        }
+        return attendance(durable, of: come + coming.map { ($0, peers.summaries[$0]) })
+    }
+
+    /// Ends a wait for the `expected` voters once they are no longer expected. Call at each heartbeat.
+    mutating func reconsiderGathering(
+        _ durable: inout DurableState, at now: Instant, into effects: inout [QuorumPeer.Effect]
+    ) {
+        guard stage == .gathering,
+            attendance(durable, { $0.phase >= .introduced }).basis(mayFound: false) == .editedList
+        else { return }
+        advance(&durable, at: now, into: &effects)
     }
 
     /// Whether enough voters have promised this epoch (rules 2, 4 and 6).
@@ -181,7 +208,9 @@ extension Leader {
     ) {
         // A standalone server has data but has never entered an epoch, so no quorum can have written
         // anything later.
-        let isLossy = basis == .bestSurvivor && (initialEpoch > 0 || initialZxid <= .zero)
+        let isLossy =
+            basis == .editedList
+            || basis == .bestSurvivor && (initialEpoch > 0 || initialZxid <= .zero)
         let isPartial = basis == .bootstrap && !present.absent.isEmpty
         if isLossy || isPartial {
             // The clock alone is not enough if the known epochs have recently come from it too.
@@ -189,8 +218,10 @@ extension Leader {
         }
         if isPartial { effects.append(.report(.foundedWithout(present.absent))) }
 
-        let reportsLoss = isLossy && !hasOnlyCopy(durable)
-        if reportsLoss {
+        let reportsLoss = isLossy && (basis == .editedList || !present.hasOnlyCopy)
+        if basis == .editedList, let servers = present.leftOutQuorum {
+            effects.append(.report(.quorumLeftOut(after: initialZxid, servers)))
+        } else if reportsLoss {
             let servers = (present.voters(.recovering) + present.absent).sorted()
             effects.append(.report(.writesMayBeLost(after: initialZxid, servers)))
         }
@@ -217,25 +248,17 @@ extension Leader {
                 ? HistoryID(value: nonce, epoch: epoch) : nil)
     }
 
-    /// Whether no other voter has had this server's data yet, so that none can have continued it. That
-    /// is so after a restore, and after it has run alone.
-    private func hasOnlyCopy(_ durable: borrowing DurableState) -> Bool {
-        let isRestored =
-            initialZxid > .zero && initialZxid.beginsEpoch && durable.lineage.epochs.count <= 1
-        return isRestored || durable.wasAlone
-    }
-
     /// Whether a loss was accepted before this election, and this server's lineage does not show it
-    /// yet. Either an operator has removed a quorum of the voters, or a learner has entered an epoch
+    /// yet. Either `recover-quorum` has removed the other voters, or a learner has entered an epoch
     /// that this server missed.
     private func inheritsLoss(from present: Attendance, _ durable: borrowing DurableState) -> Bool {
-        let hasRemovedQuorum = durable.summary.lostVoters.contains {
+        let isForced = durable.summary.lostVoters.contains {
             !present.verifier.voters.contains($0)
         }
         let hasMissedEpoch = present.present.contains {
             $0.summary?.lineage.lossEpoch ?? 0 > initialEpoch
         }
-        return hasRemovedQuorum || hasMissedEpoch
+        return isForced || hasMissedEpoch
     }
 
     /// The history id of the voter that has entered the latest epoch. A voter that has missed an

@@ -17,6 +17,7 @@ extension Leader {
         else { return stepDown(.diskStalled) }
         dropSilent(at: now, into: &effects)
         if isHandedOver() { return }
+        reconsiderGathering(&durable, at: now, into: &effects)
         if isBroadcasting {
             guard hasQuorum(durable, at: now) else { return stepDown(.noQuorum) }
             commit(&durable, into: &effects)

@@ -98,7 +98,7 @@ extension Leader {
         durable.condition = .complete
         lastProposed = epochZxid
         lastCommitted = epochZxid
-        durable.hasEstablished(epoch)
+        durable.hasEstablished(epoch, into: &effects)
         effects.append(.startEpoch(epochZxid))
         effects.append(.changed(.leading))
 

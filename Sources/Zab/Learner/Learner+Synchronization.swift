@@ -77,6 +77,11 @@ extension Learner {
             return reconnect(into: &effects)
         }
 
+        // A leader with a longer history has continued this member's without it.
+        if summary.map({ $0.last > max(durable.appended, durable.committed) }) ?? true {
+            durable.endSolitude(into: &effects)
+        }
+
         synchronization.leaderSummary = summary
         let request = max(synchronization.request, neededRequest(durable))
         synchronization.request = request
@@ -252,7 +257,8 @@ extension Learner {
     }
 
     mutating func snapshotReceived(
-        _ zxid: Zxid, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
+        _ zxid: Zxid, members: ByteString?, _ durable: inout DurableState,
+        into effects: inout [QuorumPeer.Effect]
     ) {
         guard stage == .receivingSnapshot else { return }
         stage = .installingSnapshot
@@ -261,15 +267,7 @@ extension Learner {
         // The old lineage does not apply to another leader's snapshot.
         durable.join(
             leaderSummary?.lineage ?? Lineage(), history: leaderSummary?.history, into: &effects)
-
-        // A snapshot does not show that it covers an uncommitted reconfiguration. Without the list,
-        // a member that never gets NEWLEADER could lead with that history, and count only the old
-        // voters.
-        if let text = leaderSummary?.proposedConfiguration,
-            let proposed = try? EnsembleConfiguration(received: text), proposed.version <= zxid
-        {
-            durable.propose(proposed, into: &effects)
-        }
+        takeMembers(members, ofSnapshotAt: zxid, &durable, into: &effects)
         durable.install(zxid, into: &effects)
     }
 
@@ -391,7 +389,7 @@ extension Learner {
     private mutating func serve(
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
-        durable.hasEstablished(epoch)
+        durable.hasEstablished(epoch, into: &effects)
         joinMembers(&durable, into: &effects)
         if stepDownReason != nil { return }
 
@@ -422,38 +420,5 @@ extension Learner {
 
         // UPTODATE is the reply to the ACK of NEWLEADER, so it counts as an echo of that ACK.
         echoed(acknowledgedAt, at: now)
-    }
-}
-
-/// The configuration that the leader sends.
-extension Learner {
-    /// Handles the configuration in NEWLEADER, which may be a proposal that is committed together
-    /// with the history.
-    private mutating func see(
-        _ text: ByteString?, _ durable: inout DurableState,
-        into effects: inout [QuorumPeer.Effect]
-    ) {
-        guard let text else { return }
-        if text != durable.membership.committed.text {
-            synchronization.configuration = try? EnsembleConfiguration(received: text)
-        }
-        durable.agree(on: synchronization.configuration, into: &effects)
-    }
-
-    /// Commits the configuration from NEWLEADER, now that a quorum has the history. If it is still
-    /// only proposed, it is committed later with its transaction.
-    private mutating func joinMembers(
-        _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
-    ) {
-        if let next = synchronization.configuration,
-            next.version <= max(durable.committed, committed)
-        {
-            durable.activate(next, into: &effects)
-        }
-        let membership = durable.membership
-        guard membership.mayChange else { return }
-        let isElsewhere =
-            membership.isObserver != isObserver || !membership.committed.voters.contains(leader)
-        if isElsewhere { stepDown(.leaderLost) }
     }
 }

@@ -143,6 +143,11 @@ package struct EnsembleConfiguration: Sendable, Hashable {
         EnsembleConfiguration(members: members, groups: groups, weights: weights, version: version)
     }
 
+    func sharesAddress(with other: EnsembleConfiguration) -> Bool {
+        let theirs = other.members.flatMap(\.addresses)
+        return members.flatMap(\.addresses).contains(where: theirs.contains)
+    }
+
     /// Whether the same servers are members, in the same roles and with the same votes. Host names
     /// may differ between the two configurations.
     package func hasSameVotes(as other: EnsembleConfiguration) -> Bool {

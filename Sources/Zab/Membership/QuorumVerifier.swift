@@ -77,6 +77,9 @@ package struct QuorumVerifier: Hashable, Sendable {
         if case .joint(let current, let next) = rule { [current, next] } else { [self] }
     }
 
+    /// Whether all votes count the same, without weights or groups.
+    var isMajority: Bool { lists.allSatisfy { $0.rule == .majority } }
+
     /// Whether the servers that meet a condition are a quorum. Allocates nothing: it runs for every
     /// acknowledgement.
     private func isQuorum(of isOf: (ServerID) -> Bool) -> Bool {

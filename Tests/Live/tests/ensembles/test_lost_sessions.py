@@ -1,5 +1,8 @@
 """Whatever may drop committed writes ends all sessions, so that no lock has two holders. Nothing else ends any."""
 
+import os
+import pathlib
+import re
 import subprocess
 import unittest
 
@@ -16,8 +19,8 @@ def aviary(*arguments):
 
 @marks.needs_kazoo
 class Case(unittest.TestCase):
-    def ensemble(self, *settings):
-        ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3, settings=settings)
+    def ensemble(self, *settings, size=3, observers=()):
+        ensemble = ensembles.Ensemble([ensembles.AVIARY] * size, observers, settings=settings)
         self.addCleanup(ensemble.stop)
         return ensemble
 
@@ -51,17 +54,17 @@ class Case(unittest.TestCase):
         self.assertNotIn("LOST", client.states)
 
 
-class Loss(Case):
-    """`holder` has taken a lock that `behind` has not heard of, and all members have been killed."""
-
-    def setUp(self):
-        self.members = self.ensemble()
-        self.members.start()
-        self.behind, *self.others = self.members.members
+class LossCase(Case):
+    def lose(self, members, *survivors):
+        """`holder` takes a lock that the survivors do not hear of, and then all members are killed."""
+        self.members = members.start()
+        self.behind = members[survivors[0]]
+        self.others = [member for member in members.members if member.identity not in survivors]
         self.holder = self.connect(self.members.hosts)
         self.holder.create("/early", ephemeral=True)
         self.members.wait_until_in_step()
-        self.behind.kill()
+        for identity in survivors:
+            members[identity].kill()
         self.holder.retry(self.holder.Lock("/lock").acquire)
         for member in self.others:
             member.kill()
@@ -79,6 +82,11 @@ class Loss(Case):
             member.kill()
         self.serve(*running)
         self.assert_session_continues(second, session)
+
+
+class Loss(LossCase):
+    def setUp(self):
+        self.lose(self.ensemble(), 1)
 
     def test_a_best_survivor_ends_the_sessions(self):
         for member in self.others:
@@ -106,6 +114,52 @@ class Loss(Case):
         self.others[0].lose_data()
         self.serve(*self.members.members)
         self.assert_session_continues(self.holder, session)
+
+
+class Edits(LossCase):
+    """The operator edits the files of the survivors, wherever those have the member lines."""
+
+    def edit(self, member, voters):
+        """Keeps only these servers, and makes them all voters."""
+        dynamic = re.search(r"(?m)^dynamicConfigFile=(.*)$", member.configuration.read_text())
+        file = pathlib.Path(dynamic[1]) if dynamic else member.configuration
+        lines = [line.replace("observer", "participant") for line in file.read_text().splitlines()
+                 if not line.startswith("server.") or int(re.match(r"server\.(\d+)", line)[1]) in voters]
+        file.write_text("\n".join([*lines, ""]))
+
+    def assert_edit_ends_sessions(self, *voters):
+        for identity in voters:
+            self.edit(self.members[identity], voters)
+        self.serve(*(self.members[identity] for identity in voters))
+        self.assertTrue(any("leaves out a quorum" in member.log_text() for member in self.members.running))
+        self.assert_one_holder()
+
+    def test_a_dynamic_file_that_is_cut_down_to_one_voter(self):
+        self.lose(self.ensemble("reconfigEnabled=true", "standaloneEnabled=false"), 1)
+        self.assert_edit_ends_sessions(1)
+
+    def test_observers_that_are_made_the_voters(self):
+        self.lose(self.ensemble("reconfigEnabled=true", size=5, observers=(4, 5)), 4, 5)
+        self.assert_edit_ends_sessions(4, 5)
+
+    def test_two_of_five_voters_and_an_empty_machine(self):
+        self.lose(self.ensemble(size=5), 1, 2)
+        self.members[3].lose_data()
+        self.assert_edit_ends_sessions(1, 2, 3)
+
+    def test_voters_that_are_removed_one_at_a_time_while_one_is_down_end_no_session(self):
+        self.members = self.ensemble("reconfigEnabled=true", size=5).start()
+        client = self.connect(self.members.hosts)
+        client.create("/kept", ephemeral=True)
+        session = client.client_id[0]
+        for gone in 5, 4, 3:
+            self.members[gone].kill()
+            staying = self.members.running
+            for member in staying:
+                member.terminate()
+                self.edit(member, range(1, gone))
+            self.serve(*staying)
+            self.assert_session_continues(client, session)
 
 
 class Crowd(Case):
@@ -136,6 +190,22 @@ class Growth(Case):
         self.lines = self.voter_lines(self.first)
         self.list_voters(self.first, [] if is_standalone else self.lines[:1])
 
+    def interrupt_the_first_epoch(self):
+        """The server enters an epoch, and the newcomers get its snapshot, but block before they enter it too."""
+        entered = self.first.data / "version-2/currentEpoch"
+        before = entered.read_text()
+        newcomers = self.members.members[1:]
+        pipes = [member.data / "version-2/currentEpoch.new" for member in newcomers]
+        for member, pipe in zip(newcomers, pipes, strict=True):
+            member.spawn()
+            harness.wait_until(lambda member=member: member.try_words("srvr"), what="that the newcomer answers")
+            os.mkfifo(pipe)
+        self.first.spawn()
+        harness.wait_until(lambda: entered.read_text() != before, what="that the server enters an epoch")
+        self.members.kill_all()
+        for pipe in pipes:
+            pipe.unlink()
+
     def assert_grows_without_a_loss(self):
         self.first.start()
         client = self.connect(self.first.hosts)
@@ -148,6 +218,7 @@ class Growth(Case):
         self.first.spawn()
         harness.wait_until(lambda: self.first.try_words("srvr"), what="that the server answers")
         self.first.kill()
+        self.interrupt_the_first_epoch()
         self.serve(*self.members.members)
         self.assert_session_continues(client, session)
         self.assertEqual(0, self.first.monitored("possible_data_loss"))
