@@ -39,6 +39,7 @@ jobs:
             run: |
               Scripts/build
               Scripts/campaign seeds --seed "$((100000000 + GITHUB_RUN_NUMBER * 20000))" --count 20000
+              Scripts/campaign seeds --search --seed "$((100000000 + GITHUB_RUN_NUMBER * 50000))" --count 50000
           - name: host
             # The upgrade starts from release 1.1.0.
             run: |

@@ -142,7 +142,8 @@ package final class Simulator {
             schedule(.client(index), in: Int64(knobs.firstClientAt) + upTo(4 * knobs.tick))
         }
         for (index, fault) in script.enumerated() { schedule(.scripted(index), at: fault.at) }
-        schedule(.injectFault, at: script.isEmpty ? 5 * knobs.tick : faultsEnd)
+        let firstFaultAt = search == nil ? 5 * knobs.tick : knobs.tick
+        schedule(.injectFault, at: script.isEmpty ? firstFaultAt : faultsEnd)
         schedule(.inspect, in: knobs.tick)
         if knobs.realTimeouts { schedule(.probe, in: 0) }
         while violation == nil, ending != .done, agenda.firstTime != nil { advance() }

@@ -72,6 +72,7 @@ extension Knobs {
             "breaksAssumptions": \.breaksAssumptions, "hasPriorities": \.hasPriorities,
             "drains": \.drains, "retainsHistory": \.retainsHistory, "inheritsACLs": \.inheritsACLs,
             "changesSettings": \.changesSettings, "takesSingleSteps": \.takesSingleSteps,
+            "forceSnapshotSync": \.forceSnapshotSync,
         ]
     }
 

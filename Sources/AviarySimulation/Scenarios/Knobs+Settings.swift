@@ -65,6 +65,7 @@ extension Knobs {
             (settings.priorities, settings.priorityDelay) = (priorities, settings.silenceLimit)
         }
         settings.prefersSnapshots = prefersSnapshots
+        settings.forceSnapshotSync = forceSnapshotSync
         settings.endOfEpoch = endOfEpoch
         settings.mayReconfigure = reconfigures
         settings.usesObserverMasters = hasObserverMasters

@@ -45,6 +45,8 @@ package struct Knobs: Sendable {
     var snapshotsKept: Int
     var readsLog: Bool
     var prefersSnapshots: Bool
+    /// Whether a learner that is behind always gets a snapshot.
+    var forceSnapshotSync = false
     var leaderServes: Bool
     var preallocateBytes: Int
     var logSizeLimitBytes: Int

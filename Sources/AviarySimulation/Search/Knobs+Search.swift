@@ -7,15 +7,15 @@ extension Knobs {
         func pick<Value>(_ values: Value...) -> Value { values[random.below(values.count)] }
         func oneIn(_ count: Int) -> Bool { random.below(count) == 0 }
 
-        voters = pick(2, 3, 3, 3, 3, 3, 4, 5)
-        observers = voters == 5 ? 0 : pick(0, 0, 1, 5 - voters)
+        voters = pick(2, 3, 3, 3, 3, 3, 3, 3, 4, 5)
+        observers = voters == 5 ? 0 : pick(0, 1, 1, 5 - voters)
         breaksAssumptions = false
         foundsWithAllVoters = true
 
         // A step takes far less time than any timeout, so that a held event need not cause one.
-        (tick, initLimit, syncLimit, maximumNotificationTicks) = (100_000, 10, pick(2, 4), 2)
-        (linkDelay, diskDelay, busyReaders) = (pick(300, 2000), pick(200, 2000), 1000)
-        (faultTicks, faultLength) = (1000, Int(tick) * pick(1, 6))
+        (tick, initLimit, syncLimit, maximumNotificationTicks) = (100_000, 10, pick(2, 2, 4), 2)
+        (linkDelay, diskDelay, busyReaders) = (pick(300, 1000), pick(200, 1000), 1000)
+        (faultTicks, faultLength) = (1000, Int(tick) * pick(1, 1, 6))
         (diskFaults, endOfEpoch) = (false, .max)
         takesSingleSteps = !oneIn(4)
 
@@ -26,6 +26,7 @@ extension Knobs {
         (maximumFrameLength, globalOutstandingLimit) = (0xf_ffff, 1000)
 
         (historyLimit, readsLog) = (pick(2, 2, 10), oneIn(4))
+        forceSnapshotSync = random.below(5) < 3
         (snapCount, snapshotPieceBytes, preallocateBytes) = (pick(10, 1000, 1000), 4096, 0)
         batchBytes = pick(300, 2 << 20, 2 << 20)
         runBytes = pick(1, 60 << 10)

@@ -18,6 +18,15 @@ struct ProtocolStep {
         case diskOperation(DiskOperation)
         /// The disk has finished this operation, and the member does not know that yet.
         case diskCompletion(DiskOperation)
+
+        /// Whether every write takes this step.
+        var isRoutine: Bool {
+            switch self {
+            case .packet(let kind): [.proposal, .ack, .commit, .inform].contains(kind)
+            case .diskOperation(let operation), .diskCompletion(let operation): operation == .append
+            case .vote, .connection, .snapshotData: false
+            }
+        }
     }
 
     enum DiskOperation: Hashable {
@@ -29,6 +38,21 @@ struct ProtocolStep {
     let member: Int
     /// The member that has sent the message; nil for an event of the disk.
     var sender: Int?
+
+    /// For the trace, such as "2 receives leaderInfo from 3".
+    var words: String {
+        let action =
+            switch kind {
+            case .vote: "receives a vote"
+            case .connection: "gets a connection"
+            case .packet(let packet): "receives \(packet)"
+            case .snapshotData: "receives a snapshot's data"
+            case .diskOperation(let operation): "begins the disk operation \(operation)"
+            case .diskCompletion(let operation): "learns the end of the disk operation \(operation)"
+            }
+        let origin = sender.map { " from \(Knobs.id(of: $0))" } ?? ""
+        return "\(Knobs.id(of: member)) \(action)\(origin)"
+    }
 }
 
 extension Simulator {

@@ -2,66 +2,122 @@ import AviaryCore
 
 /// Decides where the faults of a search fall. It knows the protocol only as a stream of steps.
 ///
-/// A run has a few *chains*. The first fault of a chain meets an ensemble that has settled, and the
-/// others fall on the steps that follow from it.
+/// A run has a few *chains*. The first fault of a chain meets an ensemble that has settled, and each
+/// further one, a *strike*, falls on a step that follows from those before it.
 struct Search {
+    /// A link of a split that still lets some messages through.
+    struct FailingLink {
+        let sender: Int
+        let receiver: Int
+        var messagesLeft: Int
+        /// When the link is cut even if no further message comes, and when the split ends.
+        let deadline: Int64
+        let end: Int64
+    }
+
     private var random: SeededRandom
-    /// This run's faults, each as often as its weight. A run leaves some out, which makes the chains of
-    /// the others more likely. Source: Groce et al., "Swarm Testing", ISSTA 2012.
-    private let faults: [SearchFault]
-    /// The larger this is, the more steps lie between two faults.
-    private let spacing: Int
-    private var stepCounts: [ProtocolStep.Kind: Int] = [:]
-    private(set) var chainsLeft = 6
-    private var strikesLeft = 0
-    /// When the last fault began, and when all faults so far will have ended.
-    private(set) var lastFaultAt: Int64 = 0
+    /// The faults that fall on steps in this run, each as often as its weight. A run leaves some out, which
+    /// makes chains of the others more likely. Source: Groce et al., "Swarm Testing", ISSTA 2012.
+    private let strikes: [SearchFault]
+    /// The faults that make the ensemble take steps: at the start of a chain, and while an event is held.
+    private let openers: [SearchFault]
+    private let rivals: [SearchFault]
+    /// Whether this run has a few long chains, which keep an ensemble from settling, or more short ones.
+    private let isStormy: Bool
+    private(set) var chainsLeft: Int
+    /// The strikes that this chain has had, and the number at which it ends.
+    private(set) var strikeCount = 0
+    private var strikeLimit = 0
+    /// The kinds of step that have occurred since the last fault.
+    private var passed: [ProtocolStep.Kind] = []
+    /// How many further kinds pass before the next strike, and then the kind that triggers it.
+    private var distance = 0
+    private var trigger: ProtocolStep.Kind?
+    var failingLinks: [FailingLink] = []
+    /// When all faults so far will have ended.
     private(set) var faultsEndAt: Int64 = 0
     var coverage = SearchCoverage()
 
     init(_ knobs: Knobs, seed: UInt64) {
         var random = SeededRandom(seed: seed)
-        var faults: [SearchFault] = []
-        for fault in SearchFault.allCases {
-            let weights =
-                switch fault {
-                case .hold: [2, 4, 6]
-                case .split: [1, 2, 4]
-                case .crash: [0, 1, 2]
-                case .changeMembers: knobs.reconfigures || knobs.editsLists ? [1, 2, 4] : [0]
-                case .loseDisk: knobs.losesDisks ? [1, 2] : [0]
-                case .breakLink, .handOver: [0, 0, 1]
-                }
-            faults += repeatElement(fault, count: weights[random.below(weights.count)])
+        let possible = SearchFault.allCases.filter { fault in
+            (fault != .changeMembers || knobs.reconfigures || knobs.editsLists)
+                && (fault != .loseDisk || knobs.losesDisks)
         }
-        self.faults = faults
-        spacing = [1, 2, 4][random.below(3)]
+        func draw(_ weights: (SearchFault) -> [Int]) -> [SearchFault] {
+            possible.flatMap { fault in
+                let choices = weights(fault)
+                return repeatElement(fault, count: choices[random.below(choices.count)])
+            }
+        }
 
-        // The bootstrap is an election like any other, and in a growing ensemble the only one of its kind.
-        if knobs.grows || random.below(8) == 0 { strikesLeft = 1 + random.below(4) }
+        strikes = draw { fault in
+            switch fault {
+            case .hold: [4, 12]
+            case .split, .crash: [0, 1, 3]
+            case .breakLink, .changeMembers, .handOver, .loseDisk: [0, 0, 1]
+            }
+        }
+        openers = draw { fault in
+            switch fault {
+            case .hold: [0]
+            case .crash, .breakLink: [1, 3]
+            case .changeMembers, .loseDisk: [1, 2]
+            case .split, .handOver: [0, 0, 1]
+            }
+        }
+        rivals = draw { fault in
+            switch fault {
+            case .hold: [0]
+            case .changeMembers: [3, 8]
+            case .crash: [1, 2]
+            case .breakLink, .loseDisk, .split, .handOver: [0, 0, 1]
+            }
+        }
+        isStormy = random.below(4) == 0
+        chainsLeft = isStormy ? 3 : 8
         self.random = random
+
+        // The first election of a growing ensemble is the only one of its kind.
+        if knobs.grows || self.random.below(8) == 0 { beginChain() }
     }
 
     mutating func beginChain() {
         chainsLeft -= 1
-        strikesLeft = 2 + random.below(5)
+        strikeCount = 0
+        strikeLimit = isStormy ? 20 : 1 + random.below(5)
+        aim()
     }
 
-    /// Whether a fault falls on this step. The rarer its kind has been in this run, the more likely that
-    /// is, since votes and ordinary writes would otherwise take nearly all faults.
-    mutating func strikes(_ kind: ProtocolStep.Kind) -> Bool {
-        stepCounts[kind, default: 0] += 1
-        guard strikesLeft > 0, random.below(1 + spacing * stepCounts[kind, default: 0]) == 0 else {
-            return false
+    /// Most strikes follow closely on the fault before, and some only after an election.
+    private mutating func aim() {
+        passed.removeAll(keepingCapacity: true)
+        trigger = nil
+        distance = random.below(random.below(3) == 0 ? 18 : 6)
+    }
+
+    /// The fault that falls on a step, if any. The distance between faults is counted in kinds of step,
+    /// since votes and ordinary writes would otherwise take nearly all of them.
+    mutating func strike(at kind: ProtocolStep.Kind) -> SearchFault? {
+        guard strikeCount < strikeLimit else { return nil }
+        if !passed.contains(kind) {
+            passed.append(kind)
+            if kind.isRoutine, random.below(4) > 0 { return nil }
+            if distance <= 0 { trigger = kind }
+            distance -= 1
         }
-        strikesLeft -= 1
-        return true
+
+        // A step often happens at several members, and the first of them must not always be the victim.
+        guard kind == trigger, random.below(4) < (kind == .vote ? 1 : 3) else { return nil }
+        strikeCount += 1
+        aim()
+        return strikes[random.below(strikes.count)]
     }
 
-    mutating func drawFault() -> SearchFault { faults[random.below(faults.count)] }
+    mutating func endChain() { if !isStormy { strikeLimit = strikeCount } }
 
-    mutating func noteFault(from start: Int64, until end: Int64) {
-        lastFaultAt = start
-        faultsEndAt = max(faultsEndAt, end)
-    }
+    mutating func drawOpener() -> SearchFault { openers[random.below(openers.count)] }
+    mutating func drawRival() -> SearchFault { rivals[random.below(rivals.count)] }
+
+    mutating func noteFault(until end: Int64) { faultsEndAt = max(faultsEndAt, end) }
 }

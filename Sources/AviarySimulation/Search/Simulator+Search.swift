@@ -7,68 +7,94 @@ extension Simulator {
     /// Begins the next chain of faults once the last one has played out. Runs twice a tick, on average.
     func continueSearch() {
         guard let search else { return }
-        let hasSettled =
-            isServing && now > search.lastFaultAt + knobs.tick / 2
-            || now > search.faultsEndAt + 2 * silenceLimit
-        if hasSettled, search.chainsLeft == 0, now >= search.faultsEndAt {
+        let hasSettled = now > search.faultsEndAt + (isServing ? knobs.tick / 4 : 3 * silenceLimit)
+        if hasSettled, search.chainsLeft == 0 {
             faultsEnd = now
             return heal()
         }
 
         schedule(.injectFault, in: upTo(knobs.tick))
+        cutFailingLinks(before: nil)
         followNewestLeader()
-        guard hasSettled, search.chainsLeft > 0 else { return }
+        guard hasSettled else { return }
 
         note("a chain of faults begins")
         self.search?.beginChain()
-        let victim = (oneIn(3) ? leader : nil) ?? random.below(members.count)
-        stir(at: victim, beside: leader == victim ? nil : leader)
+        let victim = (oneIn(4) ? leader : nil) ?? checker.voters[random.below(checker.voters.count)]
+        guard let fault = self.search?.drawOpener() else { return }
+        inject(fault, at: victim, beside: counterpart(of: victim))
+
+        // Writes leave a member that is gone behind, or a new leader with proposals in flight.
+        if oneIn(2) { askOperator(forWrites: 1 + random.below(4)) }
+        if oneIn(8) { beginGradualSplit() }
     }
 
     /// Lets a fault fall on an event, if it is a step of the protocol and the search chooses it.
     ///
     /// - Returns: whether the event is held back, and has been scheduled again.
     func intercept(_ event: SimulationEvent) -> Bool {
-        guard now < faultsEnd, let step = protocolStep(of: event),
-            search?.strikes(step.kind) == true, let fault = search?.drawFault()
-        else { return false }
+        guard now < faultsEnd, let step = protocolStep(of: event) else { return false }
+        cutFailingLinks(before: step)
 
-        note("the search aims \(fault) at \(step.kind) of \(members[step.member].id)")
+        // Only the voters can break the rules, so the others' steps are struck less often.
+        guard isAmongVoters(step) || oneIn(6), let fault = search?.strike(at: step.kind) else {
+            return false
+        }
+        note("the search strikes with \(fault), just before \(step.words)")
         guard fault == .hold else {
             inject(fault, at: step.member, beside: step.sender ?? counterpart(of: step.member))
             return false
         }
 
-        // A delay alone changes little. What matters is what overtakes the event.
-        let isScheduled = hold(event, step)
-        if !oneIn(3) { stir(at: step.member, beside: step.sender) }
+        // A long delay is a fault by itself. A short one matters only if something overtakes the event,
+        // and mostly comes first in a chain: it sets up a race, whose outcome later faults make last.
+        let isLong = search?.strikeCount == 1 ? oneIn(6) : !oneIn(3)
+        let isScheduled = hold(event, step, isLong: isLong)
+        if !isLong || oneIn(8) { race(step) }
         return isScheduled
     }
 
-    /// Makes the ensemble take further steps: by a fault other than a delay, often with some writes.
-    private func stir(at member: Int, beside other: Int?) {
-        var fault = SearchFault.hold
-        while fault == .hold, let drawn = search?.drawFault() { fault = drawn }
-        inject(fault, at: member, beside: other ?? counterpart(of: member))
-        if oneIn(2) { askOperator(forWrites: 1 + random.below(4)) }
+    /// Starts something else while a step is held. Often the network then fails in the course of both.
+    private func race(_ step: ProtocolStep) {
+        guard let fault = search?.drawRival() else { return }
+        inject(fault, at: step.member, beside: step.sender ?? counterpart(of: step.member))
+        if oneIn(6) { askOperator(forWrites: 1 + random.below(4)) }
+
+        guard oneIn(2) else { return }
+        beginGradualSplit()
+        if !oneIn(4) { search?.endChain() }
+    }
+
+    private func beginGradualSplit() {
+        let sender = (oneIn(6) ? nil : leader) ?? random.below(members.count)
+        splitGradually(anyMember(but: sender), from: sender)
+    }
+
+    private func isAmongVoters(_ step: ProtocolStep) -> Bool {
+        [step.member, step.sender ?? step.member].allSatisfy {
+            members[$0].server?.core.membership.isVoter != false
+        }
     }
 
     /// The leader that a member is connected to, or else any other member.
     private func counterpart(of member: Int) -> Int {
-        members[member].server?.leader?[.acceptor].node
-            ?? (member + 1 + random.below(members.count - 1)) % members.count
+        members[member].server?.leader?[.acceptor].node ?? anyMember(but: member)
+    }
+
+    private func anyMember(but member: Int) -> Int {
+        (member + 1 + random.below(members.count - 1)) % members.count
     }
 
     // MARK: Faults
 
     /// - Returns: whether the event has been scheduled again. If not, it must be performed, and then waits
     ///   in its place on the link or in the member's backlog.
-    private func hold(_ event: SimulationEvent, _ step: ProtocolStep) -> Bool {
+    private func hold(_ event: SimulationEvent, _ step: ProtocolStep, isLong: Bool) -> Bool {
         count(.hold, meeting: [step.member])
-        let end = drawFaultEnd(isLong: oneIn(3))
+        let end = drawFaultEnd(isLong: isLong)
 
         // The votes on a link share their events, and so do the reports of a disk.
-        if let sender = step.sender, step.kind == .vote || oneIn(2) {
+        if let sender = step.sender, step.kind == .vote || isLong && !oneIn(4) {
             cut(sender, step.member, until: end, isOneWay: true, breaks: false)
             return false
         }
@@ -82,8 +108,8 @@ extension Simulator {
     }
 
     private func inject(_ fault: SearchFault, at member: Int, beside other: Int) {
-        search?.noteFault(from: now, until: now)
-        let victim = oneIn(2) ? member : oneIn(4) ? random.below(members.count) : other
+        search?.noteFault(until: now)
+        let victim = !oneIn(3) ? member : oneIn(3) ? random.below(members.count) : other
 
         switch fault {
         case .hold: preconditionFailure("only an event can be held")
@@ -113,36 +139,24 @@ extension Simulator {
         }
     }
 
-    /// Separates two members. The others all take one side, or each a random one.
-    private func split(_ member: Int, from other: Int) {
-        let (end, breaks) = (drawFaultEnd(isLong: !oneIn(4)), oneIn(2))
-        let commonSide: Bool? = oneIn(3) ? nil : oneIn(2)
-        let side = members.indices.filter { $0 == member || $0 != other && commonSide ?? oneIn(2) }
-
-        for one in side {
-            for two in members.indices where !side.contains(two) {
-                cut(one, two, until: end, isOneWay: false, breaks: breaks)
-            }
-        }
-    }
-
     /// Half of the members that stop are back while the others still act on that.
     private func restartSoon(_ member: Int) {
         if oneIn(2) { schedule(.start(member), at: drawFaultEnd(isLong: false)) }
     }
 
     /// A short fault lasts for some steps, and a long one for some timeouts.
-    private func drawFaultEnd(isLong: Bool) -> Int64 {
+    func drawFaultEnd(isLong: Bool) -> Int64 {
         let step = Int64(knobs.linkDelay + knobs.diskDelay)
         let length =
-            isLong ? silenceLimit + upTo(4 * silenceLimit) : step + upTo(step << random.below(7))
-        search?.noteFault(from: now, until: now + length)
+            isLong
+            ? silenceLimit + upTo(3 * silenceLimit) : 6 * step + upTo(4 * step << random.below(4))
+        search?.noteFault(until: now + length)
         return now + length
     }
 
     private var silenceLimit: Int64 { members[0].quorum.silenceLimit * 1000 }
 
-    private func count(_ fault: SearchFault, meeting indices: [Int]) {
+    func count(_ fault: SearchFault, meeting indices: [Int]) {
         for stage in indices.compactMap({ members[$0].server?.core.stage }) {
             search?.coverage[fault, stage] += 1
         }

@@ -41,15 +41,19 @@ extension Simulator {
             editList(of: member)
             return !checker.history.entries.isEmpty
         }
-        guard let leader = newestLeader else { return false }
+        guard let leader = newestLeader, leader.core.membership.proposed == nil else {
+            return false
+        }
 
         // A leader refuses a list unless a quorum of it is following.
         let current = leader.core.membership.committed
         let following = leader.core.learners.filter { !$0.isObserver }.map(\.server)
-        for _ in 0..<8 {
+        for _ in 0..<16 {
             let (voters, observers) = drawMembers(after: current)
             let ids = voters.map { Knobs.id(of: $0) }
+            // Three voters are the fewest of which a quorum can leave one behind.
             guard !ids.isEmpty, ids != current.voters,
+                ids.count == 3 || oneIn(ids.count == 1 ? 8 : 4),
                 QuorumVerifier(majorityOf: ids).isQuorum(following + [leader.core.ownID])
             else { continue }
 

@@ -28,8 +28,9 @@ struct SimulateCommand: ParsableCommand {
             With --search, faults do not fall at random times, but on the steps of the protocol: \
             at a message or a disk operation, the simulator may hold that event back, break a link, \
             split the network, crash a member, change the members, hand over or empty a disk. It \
-            chains such faults closely, in short runs of small ensembles. At the end it prints how \
-            often each fault met each stage of a member, and the pairs that it never reached.
+            chains such faults closely, in short runs of small ensembles. After several seeds it \
+            prints how often each fault met each stage of a member, and the pairs that it never \
+            reached; Tests/simulation.md explains them.
 
             With --json it prints one object: seeds, seconds, violations (seed, invariant, detail, \
             timeMicroseconds, lastEvents), with --search also coverage (fault, stage, count) and \
@@ -70,7 +71,7 @@ struct SimulateCommand: ParsableCommand {
     @Flag(help: "Aim the faults at the steps of the protocol.")
     var search = false
 
-    @Flag(help: "Print every event.")
+    @Flag(help: "Print every event, with its time in milliseconds.")
     var trace = false
 
     @Flag(help: "Continue with the next seed after a violation.")

@@ -1,7 +1,8 @@
 """Runs `aviary simulate` on a range of seeds, on all processors, and reports every violation.
 
 The exit status is 1 if a seed violates a check, unless Tests/missed-time-limits.md lists that seed with that check.
-It is also 1 if the simulator does not finish a seed.
+It is also 1 if the simulator does not finish a seed. With --search, the faults are aimed at the protocol's steps, and
+no violation is listed.
 """
 
 import argparse
@@ -46,6 +47,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, default=1, help="the first seed (1)")
     parser.add_argument("--count", type=int, default=20_000, help="the number of seeds (20000)")
+    parser.add_argument("--search", action="store_true", help="aim the faults at the protocol's steps")
     options = parser.parse_args()
     if options.seed < 0 or options.count < 1:
         parser.error("--seed must be at least 0, and --count at least 1")
@@ -53,10 +55,13 @@ def main() -> None:
         parser.error(f"there is no {harness.BIN / 'aviary'}; build it with Scripts/build")
     seeds = range(options.seed, options.seed + options.count)
     batches = [seeds[at:at + BATCH_SEEDS] for at in range(0, len(seeds), BATCH_SEEDS)]
-    listed, has_passed = listed_in(PAGE.read_text()), True
+    arguments = ("--search",) if options.search else ()
+    listed, has_passed = set() if options.search else listed_in(PAGE.read_text()), True
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        for done, (lines, passed) in enumerate(pool.map(lambda batch: run_batch(batch, listed), batches), start=1):
+        results = pool.map(lambda batch: run_batch(batch, listed, arguments), batches)
+        for done, (lines, passed) in enumerate(results, start=1):
             print(*lines, f"{min(done * BATCH_SEEDS, len(seeds))} of {len(seeds)} seeds", sep="\n", flush=True)
             has_passed &= passed
-    print("no unlisted violation" if has_passed else "FAILED; replay a seed with aviary simulate --seed N --trace")
+    replay = " ".join(["aviary simulate", *arguments, "--seed N --trace"])
+    print("no unlisted violation" if has_passed else f"FAILED; replay a seed with {replay}")
     sys.exit(0 if has_passed else 1)
