@@ -125,8 +125,8 @@ package enum Safeguard: Hashable, Sendable {
     /// Planned work: an optional election needs fit voters, and a drain answers what it has taken.
     case fitness, drainReplies
     case masterOrder
-    /// A member's lists follow its history: those in a snapshot, in LEADERINFO, and in the log.
-    case snapshotList, announcedList, loggedLists
+    /// A member's lists follow its history: the one in a snapshot, and the one in LEADERINFO.
+    case snapshotList, announcedList
     /// Rule 10: sessions end after a loss, also if another leader has to end them.
     case lossMark, lossSuccession
 }

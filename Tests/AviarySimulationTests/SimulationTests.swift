@@ -92,7 +92,7 @@ struct SimulationTests {
             ![
                 .listsAllEphemerals, .keepsOldLog, .forgetsLeaderList, .holdsLocalWrites,
                 .handsOverBlindly, .drainsWithoutReplies, .dialsSilentMasters, .forgetsLosses,
-                .ignoresSnapshotList, .ignoresAnnouncedList, .skipsLoggedLists,
+                .ignoresSnapshotList, .ignoresAnnouncedList,
             ].contains($0)
         })
     func `an injected bug is detected within 1,000 seeds`(sabotage: Sabotage) throws {

@@ -61,7 +61,6 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     case forgetsLosses = "forgets-losses"
     case ignoresSnapshotList = "ignores-snapshot-list"
     case ignoresAnnouncedList = "ignores-announced-list"
-    case skipsLoggedLists = "skips-logged-lists"
 
     /// The rules of the protocol that this bug turns off.
     var safeguards: Set<Safeguard> {
@@ -87,7 +86,6 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .forgetsLosses: [.lossSuccession]
         case .ignoresSnapshotList: [.snapshotList]
         case .ignoresAnnouncedList: [.announcedList]
-        case .skipsLoggedLists: [.loggedLists]
         default: []
         }
     }
@@ -149,7 +147,6 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .ignoresSnapshotList: "a learner installs a snapshot, and keeps its older member list"
         case .ignoresAnnouncedList:
             "a learner overlooks an uncommitted reconfiguration that a snapshot covers"
-        case .skipsLoggedLists: "a learner that logs two reconfigurations forgets the first"
         case .holdsLocalWrites: "a member holds a local session that has writes in flight"
         case .forgetsLeaderList:
             "a member assumes that its last leader had the voters that its file has now"

@@ -41,7 +41,6 @@ struct DurableState: Sendable {
     private let leaderTimeout: Int64
     private let incarnation: UInt64
     private let logsMoves: Bool
-    private let keepsListsInStep: Bool
     /// False in a standalone server, which has no learners.
     var keepsHistory = true
     /// When the last held client connection is closed.
@@ -67,7 +66,6 @@ struct DurableState: Sendable {
         leaderTimeout = settings.silenceLimit
         incarnation = settings.incarnation
         logsMoves = settings.holdsConnections
-        keepsListsInStep = settings.applies(.loggedLists)
         historyID = recovered.history
         isLineageStored = recovered.summary != nil
         appended = recovered.lastZxid
@@ -427,9 +425,7 @@ extension DurableState {
     private mutating func noteMembers(in run: ProposalRun, into effects: inout [QuorumPeer.Effect])
     {
         let next = run.configuration
-        if let earlier = membership.proposed, earlier != next, earlier.version.counter > 0,
-            keepsListsInStep
-        {
+        if let earlier = membership.proposed, earlier != next, earlier.version.counter > 0 {
             // A history that passes a proposal without it, or has a list in its place, has superseded it.
             let isPassed = earlier.version > appended && earlier.version <= run.last
             if isPassed || next != nil { withdrawLostProposal(into: &effects) }
