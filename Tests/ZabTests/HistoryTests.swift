@@ -90,6 +90,27 @@ struct HistoryTests {
         #expect(interrupted.isAhead(of: longer) && !interrupted.conflicts(with: longer))
     }
 
+    /// It has had a snapshot at the start of epoch 36, and then one of the same tree from a new leader.
+    @Test func `a member that is taken back to the base of an epoch has lost nothing`() {
+        func installing(_ snapshots: Zxid...) -> LogSummary {
+            let settings = QuorumSettings(
+                server: ServerID(3), ensemble: EnsembleConfiguration(voters: servers(1, 2, 3)))
+            var durable = DurableState(QuorumPeer.Recovered(lastZxid: .zero), settings)
+            var effects: [QuorumPeer.Effect] = []
+            for snapshot in snapshots {
+                durable.join(lineage(of: 1...37), history: nil, into: &effects)
+                durable.install(snapshot, into: &effects)
+                durable.hasInstalled(snapshot)
+                durable.learn(committed: zxid(36, 0))
+            }
+            return durable.summary
+        }
+
+        let other = installing(zxid(35, 9))
+        #expect(!installing(zxid(36, 0), zxid(35, 9)).conflicts(with: other))
+        #expect(installing(zxid(36, 0), zxid(35, 8)).committed == zxid(36, 0))
+    }
+
     @Test func `such a member still conflicts with a later one that lacks its writes`() {
         let interrupted = summary(atEndOf: 35, storing: lineage(of: 1...102))
         var forked = lineage(of: 1...30)

@@ -119,12 +119,12 @@ struct DurableState: Sendable {
         var summary = LogSummary(last: .zero, committed: .zero)
         if condition.standing != .damaged {
             summary = LogSummary(
-                lineage: lineageOfLog, last: max(.zero, appended), committed: committed)
+                lineage: lineageOfLog, last: max(.zero, appended), committed: committedOfLog)
             summary.history = historyID
             // A logged entry proves that its epoch was established, even if the synchronization
             // that delivered the entry later failed.
             if appended.counter > 0 {
-                summary.committed = max(committed, Zxid(epoch: Self.epoch(of: appended)))
+                summary.committed = max(summary.committed, Zxid(epoch: Self.epoch(of: appended)))
             }
         }
         (summary.leaderTimeout, summary.logsMoves) = (leaderTimeout, logsMoves)
@@ -138,6 +138,17 @@ struct DurableState: Sendable {
     private var leaderVoters: [ServerID] {
         guard let voters = leaderList?.voters else { return [] }
         return membership.mayChange && voters == membership.committed.voters ? [] : voters
+    }
+
+    /// The commit point, in terms of `lineageOfLog`. A new leader's snapshot can take the log back from
+    /// the start of an epoch to its base, before this member has entered that epoch.
+    private var committedOfLog: Zxid {
+        let epoch = Self.epoch(of: committed)
+        guard committed.beginsEpoch, epoch > max(currentEpoch, Self.epoch(of: appended)),
+            appended > .zero,
+            lineage.epochs.contains(where: { ($0.number, $0.base) == (epoch, appended) })
+        else { return committed }
+        return appended
     }
 
     /// The part of the stored lineage that this log has reached. The rest is a leader's, whose
