@@ -20,6 +20,8 @@ from harness.private_network import ADDRESS, private_network
 
 SYNC, RECONFIG = 9, 16
 WAIT_SECONDS = 60
+# For a test whose ensemble begins without one of its voters.
+MAJORITY_START = "foundWithAllVoters=false"
 # The routing table of the test's own connections, once they bypass a narrowed link.
 CLIENT_ROUTES = 100
 # Plus the index of a delay line's device: the routing table that leads into it.

@@ -8,7 +8,7 @@ import time
 
 import harness
 from harness import operations, rawclient
-from harness.deployment import DeploymentCase, children, routes, wait
+from harness.deployment import MAJORITY_START, DeploymentCase, children, routes, wait
 from harness.tools import binary
 
 WINDOW = 50
@@ -70,7 +70,7 @@ class Priority(DeploymentCase):
     def test_a_priority_waits_for_a_fit_successor_and_a_spare_voter_and_says_so(self):
         preferred, *others = self.hosts
         for host in self.hosts:
-            host.configure(self.hosts, f"leaderPriority={preferred.number}:10")
+            host.configure(self.hosts, f"leaderPriority={preferred.number}:10", MAJORITY_START)
         leader, other = self.start(*others)
         self.start(preferred)
 
@@ -90,7 +90,7 @@ class Priority(DeploymentCase):
     def test_the_lead_moves_to_the_preferred_voter_and_a_transfer_suspends_that(self):
         preferred, *others = self.hosts
         for host in self.hosts:
-            host.configure(self.hosts, f"leaderPriority={preferred.number}:10", harness.SUPER_DIGEST)
+            host.configure(self.hosts, f"leaderPriority={preferred.number}:10", MAJORITY_START, harness.SUPER_DIGEST)
         self.start(*others)
         self.start(preferred)
         hosts = self.serving()

@@ -7,7 +7,7 @@ import time
 
 import harness
 from harness import bulk, ensembles, operations, rawclient
-from harness.deployment import DeploymentCase, ip, wait
+from harness.deployment import MAJORITY_START, DeploymentCase, ip, wait
 from harness.marks import only_aviary
 from harness.tools import UNPRIVILEGED, ToolCase
 
@@ -181,7 +181,7 @@ class GuessedPorts(DeploymentCase):
         first, *others = self.hosts
         first.address, first.hosts = (first.ip, 2182), f"{first.ip}:2182"
         for host in self.hosts:
-            host.configure(self.hosts, f"clientPort={host.address[1]}", *settings)
+            host.configure(self.hosts, f"clientPort={host.address[1]}", MAJORITY_START, *settings)
         leader, _ = self.start(*others)
         self.start(first)
         return leader
@@ -194,7 +194,7 @@ class GuessedPorts(DeploymentCase):
         self.addCleanup(server.stop)
         server.address = (host.ip, port)
         lines = [f"server.{member.number}={member.ip}:2988:3988" for member in members]
-        settings = [f"clientPortAddress={host.ip}", f"4lw.commands.whitelist={whitelist}"]
+        settings = [f"clientPortAddress={host.ip}", f"4lw.commands.whitelist={whitelist}", MAJORITY_START]
         server.write_configuration([*settings, "initLimit=10", "syncLimit=5", *lines])
         (server.data / "myid").write_text(str(host.number))
         server.spawn()
@@ -227,7 +227,7 @@ class GuessedPorts(DeploymentCase):
 
     def test_a_copy_of_the_named_servers_myid_is_found(self):
         for host in self.hosts:
-            host.configure(self.hosts, "clientPort=2181", "quorumListenOnAllIPs=true")
+            host.configure(self.hosts, "clientPort=2181", "quorumListenOnAllIPs=true", MAJORITY_START)
         *others, last = self.hosts
         leader, _ = self.start(*others)
         (last.data / "myid").write_text(str(leader.number))
@@ -264,7 +264,7 @@ class GuessedPorts(DeploymentCase):
         *others, last = self.hosts
         ip("address add 198.51.100.99/32 dev eth0", prefix=last.enter_network)
         for host in others:
-            host.configure(self.hosts, "clientPort=2181")
+            host.configure(self.hosts, "clientPort=2181", MAJORITY_START)
         last.configure([], "server.3=198.51.100.99:2888:3888", "clientPort=2181", "standaloneEnabled=false")
         leader, _ = self.start(*others)
         self.start(last)
@@ -273,7 +273,8 @@ class GuessedPorts(DeploymentCase):
     def test_a_follower_is_not_taken_for_a_leader_that_lists_itself_as_a_wildcard(self):
         for host in self.hosts:
             others = [other for other in self.hosts if other is not host]
-            host.configure(others, f"server.{host.number}=0.0.0.0:2888:3888;2181", "reconfigEnabled=true", NO_RELAY)
+            host.configure(others, f"server.{host.number}=0.0.0.0:2888:3888;2181", "reconfigEnabled=true", NO_RELAY,
+                           MAJORITY_START)
         *first_two, last = self.hosts
         leader, _ = self.start(*first_two)
         self.start(last)

@@ -9,7 +9,7 @@ import subprocess
 
 import harness
 from harness import rawclient
-from harness.deployment import WAIT_SECONDS, DeploymentCase, wait
+from harness.deployment import MAJORITY_START, WAIT_SECONDS, DeploymentCase, wait
 from harness.marks import needs_apache_39
 from harness.tools import UNPRIVILEGED
 
@@ -26,10 +26,10 @@ class Site(DeploymentCase):
         for host in self.hosts:
             host.line = host.line.partition(";")[0]
 
-    def prepare(self, host, whitelist, port=2181, members=None):
+    def prepare(self, host, whitelist, port=2181, members=None, settings=()):
         """A whitelist of None leaves the key out."""
         host.address, host.hosts = (host.ip, port), f"{host.ip}:{port}"
-        host.configure(members or self.hosts, f"clientPort={port}", *CHANGEABLE)
+        host.configure(members or self.hosts, f"clientPort={port}", *CHANGEABLE, *settings)
         line = "" if whitelist is None else f"4lw.commands.whitelist={whitelist}\n"
         host.configuration.write_text(re.sub(r"4lw.*\n", line, host.configuration.read_text()))
 
@@ -216,8 +216,8 @@ class Strangers(Site):
 
     def deploy_beside_a_stranger(self, whitelist, second_port=2181, second_whitelist=None):
         first, second, leader = self.hosts
-        self.prepare(second, second_whitelist or whitelist, second_port)
-        self.prepare(leader, whitelist)
+        self.prepare(second, second_whitelist or whitelist, second_port, settings=[MAJORITY_START])
+        self.prepare(leader, whitelist, settings=[MAJORITY_START])
         self.assertIs(leader, self.start(leader, second)[0])
 
         for host, port in ((first, 2181), (leader, 2191)):
