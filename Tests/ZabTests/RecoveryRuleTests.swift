@@ -237,6 +237,25 @@ struct RecoveryRuleTests {
         )
     }
 
+    /// The leader has entered epoch 5, and a restart has left its list without a version.
+    @Test(arguments: [(5, 0, false), (5, 1, true), (9, 0, true)] as [(Int64, Int64, Bool)])
+    func `an empty learner may have the first version of its leader's list, but no other`(
+        epoch: Int64, counter: Int64, isRefused: Bool
+    ) {
+        var bench = PeerBench(3, with: .complete()) { $0.mayReconfigure = true }
+        bench.win(as: 3, with: [2: .complete()])
+        bench.step(.learnerConnected(LinkID(1)))
+        let version = zxid(epoch, counter)
+        let info = LearnerInfo(
+            server: ServerID(1), configurationVersion: version,
+            summary: .without(.recovering, isNew: false))
+        _ = bench.fromLearner(.followerInfo(info, accepted: .zero), link: 1)
+
+        let refusal = QuorumPeer.Report.disconnectedLearner(
+            nil, LinkID(1), .newerConfiguration(version))
+        #expect(bench.reports.contains(refusal) == isRefused)
+    }
+
     // MARK: Rule 7: damage blocks a lossy election
 
     /// The files of server 1 may hold what it acknowledged with server 2.

@@ -54,9 +54,19 @@ extension Leader {
         {
             return .otherHistory
         }
+
+        // A restart can cost a list its first version, which an empty learner may have heard. Nobody
+        // takes it back from there, but this epoch gives the list a later one.
+        let version = info.configurationVersion ?? .zero
+        let isFirstVersion = version.counter == 0 && version <= Zxid(epoch: durable.currentEpoch)
+        if isFirstVersion, durable.membership.latest.version == .zero,
+            info.summary?.hasData == false
+        {
+            return nil
+        }
+
         // A learner with a newer configuration wins the next election, so it is refused in this
         // epoch.
-        let version = info.configurationVersion ?? .zero
         return version > durable.membership.committed.version ? .newerConfiguration(version) : nil
     }
 
