@@ -119,7 +119,8 @@ extension QuorumPeer {
         case receivedFromLeader([LeaderMessage], LinkID)
         /// The whole snapshot stream that follows `snap` has arrived, including its signature. The
         /// zxid is taken from the `snap` message, and `members` is the data of `/zookeeper/config`.
-        case snapshotReceived(Zxid, LinkID, members: ByteString? = nil)
+        /// `newest` is the latest change that the tree shows.
+        case snapshotReceived(Zxid, LinkID, members: ByteString? = nil, newest: Zxid = .zero)
 
         // From the core. `propose` occurs only on a leader.
         case propose(ProposalRun)

@@ -108,6 +108,29 @@ struct StalledLeaderTests {
         #expect(bench.pass(0) == [.saveEpochs(accepted: 1, current: 1)])
     }
 
+    @Test(arguments: [(0, 3), (5, 7)] as [(Int64, Int64)])
+    func `a follower serves only after it has replayed what a fuzzy snapshot shows`(
+        newest: Int64, firstBatch: Int64
+    ) {
+        var bench = PeerBench(1) { $0.batchByteLimit = 16 }
+        bench.elect(3, with: 3)
+        bench.step(.leaderConnected(LinkID(1)))
+        _ = bench.fromLeader(.leaderInfo(zxid(1, 0), protocolVersion: 0x1_0000, summary: nil))
+        bench.step(.epochsSaved)
+        _ = bench.fromLeader(.snap(zxid(1, 1)))
+        bench.step(.snapshotReceived(zxid(1, 1), LinkID(1), newest: zxid(1, newest)))
+        bench.step(.snapshotInstalled(zxid(1, 1)))
+        for counter in 2...9 as ClosedRange<Int64> {
+            _ = bench.fromLeader(.proposal(proposal(zxid(1, counter))))
+            _ = bench.fromLeader(.commit(zxid(1, counter)))
+        }
+        _ = bench.fromLeader(.newLeader(zxid(1, 0), configuration: PeerBench.configuration))
+        bench.step(.persisted(zxid(1, 9)))
+        bench.step(.epochsSaved)
+
+        #expect(bench.fromLeader(.upToDate).contains(.commit(upTo: zxid(1, firstBatch))))
+    }
+
     @Test func `a follower reports its lag while no echo returns, although pings arrive`() {
         var bench = synchronized()
         _ = bench.fromLeader(.upToDate)

@@ -23,7 +23,7 @@ extension ServerCore {
         database.foreignUntil = tree.snapshot.newestVisibleZxid
         let members = tree.configurationText
         incomingTree = consume tree
-        drive(.snapshotReceived(zxid, link, members: members))
+        drive(.snapshotReceived(zxid, link, members: members, newest: database.foreignUntil))
         if !peer.isReplacingLog { incomingTree = nil }
     }
 

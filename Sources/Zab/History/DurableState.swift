@@ -19,6 +19,9 @@ struct DurableState: Sendable {
     /// The zxid of the snapshot that the log begins with: the log cannot be truncated to an earlier
     /// one.
     private(set) var floor: Zxid
+    /// An Apache leader's snapshot can show changes up to this zxid. Before the log is applied that
+    /// far, the tree is in a state that never existed.
+    var fuzzyUntil: Zxid
     /// The epochs of the log's entries, plus the epoch that this member is about to enter.
     private(set) var lineage: Lineage
     private var isLineageStored: Bool
@@ -76,6 +79,7 @@ struct DurableState: Sendable {
         currentEpoch = max(recovered.currentEpoch, Self.epoch(of: recovered.lastZxid))
         acceptedEpoch = max(recovered.acceptedEpoch, currentEpoch)
         floor = recovered.floor
+        fuzzyUntil = recovered.floor
         let least = LogSummary(logEndingWith: recovered.lastZxid, in: currentEpoch)
         if let summary = recovered.summary, summary.isOf(recovered, in: currentEpoch) {
             lineage = summary.lineage

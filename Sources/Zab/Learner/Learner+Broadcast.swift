@@ -131,7 +131,8 @@ extension Learner {
 
     /// Applies committed transactions without waiting for this server's disk: a quorum has them. A
     /// backlog is applied one batch at a time, and pings are answered in between. Earlier epochs
-    /// are applied at once, because this epoch begins in the same step.
+    /// are applied at once, because this epoch begins in the same step. So is what a fuzzy snapshot
+    /// shows in part, because clients can read between two batches.
     mutating func applyCommitted(
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -142,7 +143,8 @@ extension Learner {
             durable.history.byteCount > settings.batchByteLimit && settings.applies(.commitBatches)
         if mayHaveBacklog,
             let batchEnd = durable.history.endOfBatch(
-                after: max(durable.applied, Zxid(epoch: epoch)), upTo: end,
+                after: max(durable.applied, Zxid(epoch: epoch), min(durable.fuzzyUntil, end)),
+                upTo: end,
                 byteCount: settings.batchByteLimit),
             batchEnd < end
         {

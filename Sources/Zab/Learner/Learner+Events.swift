@@ -13,9 +13,9 @@ extension Learner {
         case .digestMismatch: reportMismatch(into: &effects)
         case .epochsSaved: epochsSaved(at: now, &durable, into: &effects)
         case .truncated, .snapshotInstalled: replaced(at: now, &durable, into: &effects)
-        case .snapshotReceived(let zxid, let link, let members):
+        case .snapshotReceived(let zxid, let link, let members, let newest):
             guard link == self.link else { return }
-            snapshotReceived(zxid, members: members, &durable, into: &effects)
+            snapshotReceived(zxid, members: members, newest: newest, &durable, into: &effects)
         case .leaderConnected(let link):
             if link == self.link { connected(at: now, durable, into: &effects) }
         case .leaderLost(let link):

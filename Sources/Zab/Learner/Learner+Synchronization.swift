@@ -257,7 +257,7 @@ extension Learner {
     }
 
     mutating func snapshotReceived(
-        _ zxid: Zxid, members: ByteString?, _ durable: inout DurableState,
+        _ zxid: Zxid, members: ByteString?, newest: Zxid, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
         guard stage == .receivingSnapshot else { return }
@@ -268,6 +268,7 @@ extension Learner {
         durable.join(
             leaderSummary?.lineage ?? Lineage(), history: leaderSummary?.history, into: &effects)
         takeMembers(members, ofSnapshotAt: zxid, &durable, into: &effects)
+        durable.fuzzyUntil = newest
         durable.install(zxid, into: &effects)
     }
 
