@@ -22,10 +22,13 @@ struct ScenarioTests {
         #expect(Self.files.count >= 13)
     }
 
-    /// But for two, which are about the checkers alone.
+    /// But for two, which are about the checkers alone, and two that `SearchTests` finds. A scenario's
+    /// faults fall at fixed times, and cannot hit one step of a handshake.
     @Test func `every injected server bug has a scenario`() throws {
         let found = try Set(Self.files.compactMap { try Self.scenario($0).breaks })
-        let others: Set<Sabotage> = [.acknowledgesEarly, .commitsOutOfOrder]
+        let others: Set<Sabotage> = [
+            .acknowledgesEarly, .commitsOutOfOrder, .ignoresSnapshotList, .ignoresAnnouncedList,
+        ]
         #expect(found == Set(Sabotage.allCases).subtracting(others))
     }
 

@@ -21,6 +21,16 @@ struct SearchTests {
         }
     }
 
+    /// A change of the search or of the protocol can move these runs. To find a new seed, run
+    /// `aviary simulate --search --sabotage MISTAKE --until 30m`.
+    @Test(
+        arguments: [(.ignoresSnapshotList, 3_100_000_802), (.ignoresAnnouncedList, 3_100_000_732)]
+            as [(Sabotage, UInt64)])
+    func `the search finds a member list that a catch-up has hidden`(bug: Sabotage, seed: UInt64) {
+        #expect(Simulator(seed: seed, searches: true, sabotage: bug).run().violation != nil)
+        #expect(Simulator(seed: seed, searches: true).run().violation == nil)
+    }
+
     @Test func `the same seed gives the same search`() {
         for seed in 0..<3 as Range<UInt64> {
             let first = Simulator(seed: seed, searches: true).run()
