@@ -21,6 +21,6 @@ static void parse_targets(char *s) {
     target_count++;
   }
 }
-static void parse_pids(char *s) {
+static inline void parse_pids(char *s) {
   for (char *tok = strtok(s, ","); tok && pid_count < 16; tok = strtok(NULL, ",")) pids[pid_count++] = atoi(tok);
 }

@@ -28,6 +28,7 @@ from comparison.plot import lines, rows
 from comparison.plot.scale import Linear, Log, label
 from comparison.sections import UNITS, failover, memory, neighbours, tls
 from comparison.servers import Failed
+from comparison.sites import draw, goals
 
 SERVERS = ('aviary', 'apache')
 FAILED = [{'failed': 'it broke'}]
@@ -457,6 +458,52 @@ class Features(unittest.TestCase):
         self.assertEqual(BENCHMARKS, parse(whole).features_out)
         for words in (whole[:-1], [*whole, '--quick'], [*whole, '--rows=get']):
             self.assertNotEqual(BENCHMARKS, parse(words).features_out)
+
+
+class Sites(unittest.TestCase):
+    site = draw.Site(1, 1, False, 1024, 6, 1500, (draw.Group(10, 1000, 100, 1, 100, 20),))
+
+    def run_of(self, limited=0, apache=(), **own):
+        figures = {'lost': 0, 'errors': 0, 'timeouts': 0, 'first_ms': 30.0, 'median_ms': 30.0, 'p99_ms': 40.0}
+        return {'aviary': {'groups': [figures | own], 'limited_sockets': limited, 'cores': 0.1},
+                'apache': {'groups': [figures | dict(apache)], 'limited_sockets': 0, 'cores': 0.2},
+                'old': {'groups': [figures], 'limited_sockets': 0, 'cores': 0.1}}
+
+    def missed(self, *runs, site=site):
+        return sorted(goal for _, goal in goals.lasting_misses(site, runs, 'apache'))
+
+    def test_seeds_repeat_their_sites_and_reach_the_ends_of_every_range(self):
+        sites = [draw.draw(seed) for seed in range(400)]
+        groups = [group for site in sites for group in site.groups]
+        self.assertEqual(sites[7], draw.draw(7))
+        self.assertEqual(2 * 2 * 3 * 2 * 3, len({site[1:6] for site in [*sites, *map(draw.draw, range(400, 800))]}))
+        for key, most in (('clients', 1000), ('value_bytes', 1_000_000), ('pause_ms', 5000), ('trip_ms', 80)):
+            self.assertTrue(0.9 * most <= max(getattr(group, key) for group in groups) <= most, key)
+        for site in sites:
+            self.assertLessEqual(sum(group.cores(site.members, site.has_tls) for group in site.groups), 0.7)
+
+    def test_a_median_misses_only_if_it_does_so_again(self):
+        self.assertEqual([], self.missed(self.run_of(median_ms=32.9)))
+        self.assertEqual([], self.missed(self.run_of(median_ms=34), self.run_of()))
+        self.assertEqual(['median of apache'], self.missed(self.run_of(median_ms=34), self.run_of(median_ms=38)))
+        self.assertEqual(['median of apache', 'median of old'], self.missed(self.run_of(median_ms=None)))
+
+    def test_one_timeout_or_loss_misses_unless_apache_has_one_too(self):
+        self.assertEqual(['lost', 'timeouts'], self.missed(self.run_of(timeouts=1, lost=1), self.run_of()))
+        self.assertEqual([], self.missed(self.run_of(timeouts=1, lost=1, apache={'timeouts': 1, 'lost': 1})))
+
+    def test_only_a_small_server_may_use_up_its_budget_and_even_that_may_lose_nobody(self):
+        small = self.site._replace(limit_mib=256)
+        self.assertEqual([], self.missed(self.run_of(limited=1, median_ms=99, timeouts=1), site=small))
+        self.assertEqual(['lost'], self.missed(self.run_of(limited=1, lost=1), site=small))
+        self.assertEqual(['budget'], self.missed(self.run_of(limited=1)))
+
+    def test_the_ratio_leaves_out_the_round_trip(self):
+        runs = [(self.site, self.run_of(p99_ms=p99)) for p99 in (25, 40)]
+        self.assertAlmostEqual(0.5, goals.mean_ratio(runs, 'apache', 'p99_ms'))
+
+    def test_timeouts_that_the_kernel_does_not_count_are_not_shown_as_none(self):
+        self.assertEqual(['timeouts'], self.missed(self.run_of(timeouts=None)))
 
 
 class CommandLine(unittest.TestCase):

@@ -12,10 +12,11 @@ import harness
 from . import machine, options, pages, results
 from .bench import Bench
 from .features import measure as features
-from .pages import features as features_page
+from .pages import features as features_page, sites as sites_page
 from .progress import Progress, duration
 from .sections import UNITS, large_machine, neighbours, workloads
 from .servers import Failed, Ports, raise_limits
+from .sites import measure as sites
 from .steal import StealMeter
 
 
@@ -53,6 +54,8 @@ def run(chosen):
                 progress.problem(bad[-1])
         if chosen.features:
             bad += measure_features(chosen, bench)
+        if chosen.site_seeds:
+            bad += measure_sites(chosen, bench)
     for complaint in bad:
         progress.problem(f'failed: {complaint}')
     return 1 if bad else 0
@@ -90,12 +93,28 @@ def measure_features(chosen, bench):
     unit = options.FEATURES
     bench.say(f'{unit}: --seed {chosen.seed}')
     document = record(unit, chosen, bench, lambda: features.measure(bench, chosen.features, chosen.seed))
-    apache = next((name for name, command in chosen.servers.items() if harness.is_apache(command)), None)
-    document |= {'seed': chosen.seed, 'servers': list(chosen.servers), 'apache': apache, 'rounds': bench.few_rounds}
+    document |= {'seed': chosen.seed, 'servers': list(chosen.servers), 'apache': apache_name(chosen),
+                 'rounds': bench.few_rounds}
     page = features_page.write(chosen.features_out, document)
     bench.progress.line(f'{unit}: {duration(document["took_seconds"])}; written to {page}')
     print(features_page.summary(document), flush=True)
     return results.complaints(document['results'], unit)
+
+
+def measure_sites(chosen, bench):
+    """The drawn sites, with their own page and JSON file. The goals that they miss."""
+    unit, apache = options.SITES, apache_name(chosen)
+    bench.say(f'{unit}: --seed {chosen.seed}')
+    document = record(unit, chosen, bench, lambda: sites.measure(bench, chosen.site_seeds, apache))
+    document |= {'seed': chosen.seed, 'servers': list(chosen.servers), 'apache': apache}
+    page = sites_page.write(chosen.sites_out, document)
+    bench.progress.line(f'{unit}: {duration(document["took_seconds"])}; written to {page}')
+    print(page.read_text() if len(chosen.site_seeds) == 1 else sites_page.summary(document), flush=True)
+    return sites_page.complaints(document)
+
+
+def apache_name(chosen):
+    return next((name for name, command in chosen.servers.items() if harness.is_apache(command)), None)
 
 
 def record(unit, chosen, bench, take):

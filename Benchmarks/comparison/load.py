@@ -7,7 +7,7 @@ import subprocess
 HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 SIZES = {'single': 1, 'ensemble': 3}
 LONGEST_WARM_UP_SECONDS = 2.0
-LIBRARIES = {'etcdload': ['-lnghttp2']}
+LIBRARIES = {'etcdload': ['-lnghttp2'], 'groupload': ['-lssl']}
 ABOUT_THE_RUN = ('workload', 'conns', 'depth', 'size', 'root')
 
 

@@ -21,6 +21,8 @@ QUICK = os.path.join(ROOT, '.build', 'bench')
 BENCHMARKS = os.path.join(ROOT, 'Benchmarks')
 # The section with a page of its own, outside docs.
 FEATURES = 'features'
+# The section that needs root, and runs only when it is named.
+SITES = 'sites'
 RELEASE = os.path.join(ROOT, '.build', 'release', 'aviary')
 
 DESCRIPTION = """\
@@ -30,9 +32,10 @@ and writes docs/benchmarks.md, with the raw numbers and the plots in docs/benchm
 Each unit writes its part when it is done, so they can be run one by one; the rest of the page stays.
 The names of workloads and floods, as in --only get,set, are measured and shown, and nothing is written.
 The section features writes Benchmarks/Features.md if all of its rows are measured beside Apache.
+The section sites draws sites from a seed. It needs root, and runs only if --only names it.
 """
 EPILOG = f"""\
-sections: {', '.join(SECTIONS)}, {FEATURES}
+sections: {', '.join(SECTIONS)}, {FEATURES}, {SITES}
 units:    {', '.join(UNITS)}
 workloads: {', '.join(WORKLOADS)}
 floods:   {', '.join(FLOODS)}
@@ -55,10 +58,15 @@ examples:
                                             all of them; the page gets the first two servers, the terminal all
   Scripts/bench --only features --rows 'get-ip*,import' --server aviary
                                             three rows of the table of features, without Apache
+  Scripts/bench --only sites --server aviary --server apache --server 'old=old/aviary server {{cfg}}'
+                                            40 drawn sites, beside Apache and a release: about half an hour
+  Scripts/bench --only sites --seed 7 --sites 1
+                                            one of them again
   Scripts/bench --render                    the page and the plots again, from the numbers that are there
 
 Needs cc, python3, java, the jars that `Tests/Live/run --only-install` installs, and Swift unless --aviary
-names a program. The section etcd also needs Debian's etcd-server and libnghttp2-dev.
+names a program. The section etcd also needs Debian's etcd-server and libnghttp2-dev, and the section
+sites needs iproute2 and libssl-dev.
 """
 
 
@@ -67,7 +75,9 @@ def parser():
                                 formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument('--only', metavar='NAMES', help='sections, units or workloads, with commas between')
     p.add_argument('--rows', metavar='NAMES', help='for features: rows, patterns such as get-*, or groups, with commas between')
-    p.add_argument('--seed', type=int, default=random.randrange(1_000_000), help='for features: of its inputs (default: a fresh one)')
+    p.add_argument('--seed', type=int, default=random.randrange(1_000_000), help='for features: of its inputs; '
+                   'for sites: of the first site (default: a fresh one)')
+    p.add_argument('--sites', type=int, default=40, metavar='COUNT', help='for sites: how many (default: %(default)s)')
     p.add_argument('--topology', choices=('single', 'ensemble', 'both'), default='both',
                    help='what needs a server by itself, or several (default: both)')
     p.add_argument('--rounds', type=int, help='of each measurement (default: 5, with --quick 1); memory, start, '
@@ -125,10 +135,14 @@ def parse(arguments=None):
         p.error('the page in docs compares no other builds; with --server, give --out another directory')
     if options.rounds < 1 or options.seconds < 0.1:
         p.error('--rounds takes 1 or more, and --seconds 0.1 or more')
+    if options.sites < 1:
+        p.error('--sites takes 1 or more')
     try:
         options.first_port, options.last_port = map(int, options.ports.split('-'))
     except ValueError:
         p.error(f'--ports takes FIRST-LAST, as in 20000-29999, not {options.ports}')
+    options.site_seeds = range(options.seed, options.seed + options.sites * (SITES in (options.only or '').split(',')))
+    options.sites_out = given_out or QUICK
     options.units, options.workloads, options.features = choose(options, p)
     options.program = options.aviary or RELEASE
     options.apache = options.apache.resolve()
@@ -152,7 +166,7 @@ def is_whole_table(options):
 def choose(options, p):
     """The units, the workloads and the rows of features that --only and --topology leave."""
     names = options.only.split(',') if options.only else [*SECTIONS, FEATURES]
-    wrong = [n for n in names if n not in (*SECTIONS, FEATURES, *UNITS, *WORKLOADS, *FLOODS)]
+    wrong = [n for n in names if n not in (*SECTIONS, FEATURES, SITES, *UNITS, *WORKLOADS, *FLOODS)]
     if wrong:
         p.error(f'there is nothing called {", ".join(wrong)} to measure; --help lists what there is')
     units = [unit for unit, (section, topology, _) in UNITS.items()
@@ -165,6 +179,6 @@ def choose(options, p):
         features = rows.select((options.rows or '*').split(',')) if has_features else []
     except ValueError as error:
         p.error(str(error))
-    if not units and not workloads and not features:
+    if not units and not workloads and not features and not options.site_seeds:
         p.error(f'nothing of {options.only} is measured with --topology {options.topology}')
     return units, workloads, features

@@ -137,9 +137,11 @@ class Ensemble:
                       for i in range(size)] if size > 1 else []
         self.configure(settings)
 
-    def configure(self, settings):
+    def configure(self, settings, own_settings=None):
+        """`own_settings` has further lines for each member."""
         for identity, member in enumerate(self.members, 1):
-            member.write_configuration([*SETTINGS, *settings, *self.peers])
+            own = own_settings[identity - 1] if own_settings else ()
+            member.write_configuration([*SETTINGS, *settings, *own, *self.peers])
             if self.peers:
                 (member.data / 'myid').write_text(f'{identity}\n')
 

@@ -135,6 +135,7 @@ def clang(files: list[str]) -> bool:
     boringssl = ROOT / (os.environ.get("AVIARY_BUILD") or ".build") / BORINGSSL
     libraries = {
         "Benchmarks/etcdload.c": (nghttp2 and nghttp2 / "include", "micromamba is not installed"),
+        "Benchmarks/groupload.c": (pathlib.Path("/usr/include/openssl"), "libssl-dev is not installed"),
         **{name: (boringssl, "SwiftPM has not fetched BoringSSL yet")
            for name in files if name.startswith("Sources/CCertificates/")},
     }

@@ -1,0 +1,1 @@
+"""Draws sites from a seed, and times their clients on every server."""
