@@ -3,11 +3,13 @@
 import contextlib
 import functools
 import hashlib
+import itertools
 import pathlib
 import re
 import shlex
+import ssl
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Literal, TypeVar
 
 import harness
@@ -17,14 +19,14 @@ from harness.rawclient import RawClient
 from ..bench import Bench
 from ..sections import storage, tls
 from ..servers import Failed
-from . import traffic
+from . import tenant, traffic
 from .inputs import Inputs
 
 Sample = dict[str, Any]
 Samples = Iterator[Sample]
 Shared = TypeVar("Shared")
-# One of the two servers that rows share, or a new one.
-Place = Literal["plain", "tls", "own"]
+# One of the two servers or the ensemble that rows share, or a new server.
+Place = Literal["plain", "tls", "tenant", "own"]
 
 CONNECTIONS = 16
 # Sessions are idle while other servers have their turn.
@@ -33,6 +35,8 @@ LONGEST_REPLY_SECONDS = 60
 LONGEST_REPEATED_SECONDS = 1.0
 # A process at this size shows what it costs apart from its nodes.
 TINY_SIZE = 10
+# The time of a compiler thread that has ended could not be told from the server's.
+FIXED_COMPILERS = "-XX:-UseDynamicNumberOfCompilerThreads"
 USER, PASSWORD = "bench", "secret"
 SETTINGS = (
     *storage.LOGS,
@@ -81,11 +85,44 @@ class Build:
         return made
 
 
-class Server:
+class Service:
+    """The processes that a row loads, and the way to them."""
+
+    def __init__(
+        self, build: Build, pids: Sequence[int], ports: Iterator[int], context: ssl.SSLContext | None, root: str = ""
+    ) -> None:
+        self.pids, self.ports, self.context, self.root = pids, ports, context, root
+        self.is_cold = build.is_apache
+        threads = [thread for pid in pids for thread in pathlib.Path(f"/proc/{pid}/task").iterdir() if build.is_apache]
+        self.compilers = [thread for thread in threads if "Compiler" in (thread / "comm").read_text()]
+
+    def compiler_seconds(self) -> float:
+        return sum(int((thread / "schedstat").read_text().split()[0]) for thread in self.compilers) / 1e9
+
+    def cpu_seconds(self) -> float:
+        """Without Java's compiler, which a server that has run for days no longer needs."""
+        return sum(map(bulk.cpu_seconds, self.pids)) - self.compiler_seconds()
+
+    def connect(self) -> RawClient:
+        address = ("127.0.0.1", next(self.ports))
+        return RawClient(address, SESSION_MILLISECONDS, limit=LONGEST_REPLY_SECONDS, tls=self.context)
+
+
+def tenant_service(build: Build, folder: pathlib.Path) -> Service:
+    bench = build.bench
+    ensemble = tenant.TenantEnsemble(bench, bench.options.program if build.is_apache else build.program, folder)
+    # Debian's Netty, which the other rows with TLS prefer, is too old for TLS between Apache's members.
+    command = bench.servers[build.name].replace("{heap}", "2g").replace("java ", f"java {FIXED_COMPILERS} ", 1)
+    ensemble.start(command, [*bench.options.set, *storage.LOGS, f"maxSessionTimeout={SESSION_MILLISECONDS}"])
+    pids = [process.pid for process in ensemble.processes]
+    return Service(build, pids, ensemble.secure_ports, ensemble.context, tenant.ROOT)
+
+
+class Server(Service):
     """A secure port makes Apache use Netty on all of its ports, so the other rows have a server without one."""
 
     def __init__(self, build: Build, folder: pathlib.Path, place: Place) -> None:
-        bench, self.is_secure, self.is_cold = build.bench, place == "tls", build.is_apache
+        bench, self.is_secure = build.bench, place == "tls"
         self.secure_port, self.admin_port = bench.ports.take(2)
         command, settings = (tls.commands(bench) if self.is_secure else bench.servers)[build.name], list(SETTINGS)
         if self.is_secure:
@@ -99,28 +136,16 @@ class Server:
         logins.write_text(f'Server {{ {module} required user_{USER}="{PASSWORD}"; }};\n')
         login_setting = f"java.security.auth.login.config={logins}"
         if build.is_apache:
-            # The time of a compiler thread that has ended could not be told from the server's.
-            flags = shlex.join([f"-D{login_setting}", "-XX:-UseDynamicNumberOfCompilerThreads"])
+            flags = shlex.join([f"-D{login_setting}", FIXED_COMPILERS])
             command = command.replace("java ", f"java {flags} ", 1)
         else:
             settings += [login_setting, "admin.enableServer=true", "admin.serverAddress=127.0.0.1"]
             settings.append(f"admin.serverPort={self.admin_port}")
 
         (self.member,) = bench.ensemble(build.name, command, 1, folder, settings=settings, heap=storage.HEAP).members
-        threads = pathlib.Path(f"/proc/{self.member.process.pid}/task").iterdir() if build.is_apache else ()
-        self.compilers = [thread for thread in threads if "Compiler" in (thread / "comm").read_text()]
-
-    def compiler_seconds(self) -> float:
-        return sum(int((thread / "schedstat").read_text().split()[0]) for thread in self.compilers) / 1e9
-
-    def cpu_seconds(self) -> float:
-        """Without Java's compiler, which a server that has run for days no longer needs."""
-        return bulk.cpu_seconds(self.member.process.pid) - self.compiler_seconds()
-
-    def connect(self) -> RawClient:
-        address = ("127.0.0.1", self.secure_port if self.is_secure else self.member.port)
+        port = self.secure_port if self.is_secure else self.member.port
         context = options.shared_tls_context() if self.is_secure else None
-        return RawClient(address, SESSION_MILLISECONDS, limit=LONGEST_REPLY_SECONDS, tls=context)
+        super().__init__(build, [self.member.process.pid], itertools.repeat(port), context)
 
 
 class Trial(contextlib.ExitStack):
@@ -145,8 +170,14 @@ class Trial(contextlib.ExitStack):
 
         return self.build.once(self.place, lambda: Server(self.build, self.build.folder / self.place, self.place))
 
+    @functools.cached_property
+    def service(self) -> Service:
+        if self.place == "tenant":
+            return self.build.once(self.place, lambda: tenant_service(self.build, self.build.folder))
+        return self.server
+
     def connect(self, count: int = CONNECTIONS) -> list[RawClient]:
-        clients = [self.server.connect() for _ in range(count)]
+        clients = [self.service.connect() for _ in range(count)]
 
         def close(failure: object, *_: object) -> None:
             # After a failure, a connection may be in the middle of a reply.
@@ -162,7 +193,7 @@ class Trial(contextlib.ExitStack):
         self.callback(traffic.write_all, client, [traffic.delete(path) for path in reversed(list(nodes))])
 
     def top(self) -> str:
-        path = f"/{self.inputs.name()}"
+        path = f"{self.service.root}/{self.inputs.name()}"
         self.create({path: b""})
         return path
 

@@ -86,6 +86,16 @@ ACLS = [
     Row("multi-50-acls", 512, "nodes", "node", three_entries(acl_count=50, in_multis=True), baseline="multi-create"),
 ]
 
+TENANT = [
+    Row("tenant-get", 500, "nodes", "request", laps(serving.each_node, traffic.get), "tenant"),
+    Row("tenant-set", 500, "nodes", "request", laps(serving.each_node, traffic.put), "tenant"),
+    Row("tenant-create", 512, "nodes", "node", laps(serving.creates), "tenant"),
+    Row("tenant-ephemeral", 512, "nodes", "node", laps(serving.creates, EPHEMERAL), "tenant"),
+    Row("tenant-multi", 50, "operations", "operation", laps(serving.multis, traffic.put), "tenant"),
+    Row("tenant-watch", 16, "watchers", "event", laps(serving.watch_events, is_recursive=False), "tenant"),
+    Row("tenant-session", 16, "sessions", "session", laps(serving.sessions), "tenant"),
+]
+
 
 def process(name: str, nodes: int, samples: Callable[[Trial], Samples], has_counterpart: bool = False) -> Row:
     return Row(name, nodes, "nodes", "node", samples, "own", has_counterpart, is_process=True)
@@ -149,7 +159,8 @@ CLIENT = [
 ]
 
 GROUPS = {
-    "requests": REQUESTS, "acls": ACLS, "commands": COMMANDS, "files": FILES, "console": CONSOLE, "client": CLIENT,
+    "requests": REQUESTS, "acls": ACLS, "tenant": TENANT, "commands": COMMANDS, "files": FILES, "console": CONSOLE,
+    "client": CLIENT,
 }
 ROWS = {row.name: row for rows in GROUPS.values() for row in rows}
 

@@ -50,7 +50,7 @@ def laps(prepare: Callable[..., Lap], *arguments: Any, **options: Any) -> Callab
     """Samples of the server's CPU time, each over whole laps."""
 
     def samples(trial: Trial) -> Samples:
-        lap, server = prepare(trial, *arguments, **options), trial.server
+        lap, server = prepare(trial, *arguments, **options), trial.service
 
         def one_round(seconds: float = ROUND_SECONDS) -> tuple[float, float]:
             before, end, units = server.cpu_seconds(), time.monotonic() + seconds, 0.0
@@ -245,7 +245,7 @@ def restored_watches(trial: Trial) -> Lap:
 
 def sessions(trial: Trial, with_sasl: bool = False) -> Lap:
     """Opens the sessions, 16 at a time, and then closes them."""
-    pool, server = trial.enter_context(concurrent.futures.ThreadPoolExecutor(CONNECTIONS)), trial.server
+    pool, server = trial.enter_context(concurrent.futures.ThreadPoolExecutor(CONNECTIONS)), trial.service
 
     def open_one(_: int) -> RawClient:
         client = server.connect()
