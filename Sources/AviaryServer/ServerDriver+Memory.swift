@@ -56,8 +56,8 @@ extension ServerDriver {
         let time = Clock.now.monotonicMilliseconds
         let sockets = sockets.withLock { $0.measure(limitBytes: limit, at: time) }
         // The core compares the measurement with its counts, so both are taken under its lock.
-        let remedies = enter { core, effects, now in
-            core.limitMemory(
+        let (remedies, room) = enter { core, effects, now in
+            let remedies = core.limitMemory(
                 to: limit, usedBytes: usedBytes(of: limit), sockets: sockets,
                 oldTrees: oldTrees.all, at: now, into: &effects
             ) {
@@ -65,7 +65,10 @@ extension ServerDriver {
                 trimmer.trimNow()
                 return usedBytes(of: limit)
             }
+            return (remedies, core.receiveRoom)
         }
+        self.sockets.withLock { $0.receiveBudget.room = room }
+
         if remedies.trims { trimmer.trim() }
         disk.hurriesSnapshots.store(remedies.hurriesSnapshots, ordering: .relaxed)
         for reader in remedies.endedReaders where oldTrees.end(reader) > 0 {

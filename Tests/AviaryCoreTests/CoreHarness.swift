@@ -269,7 +269,10 @@ final class TestClient {
     func ping() { send(frame(.ping, xid: SpecialXid.ping)) }
 
     var pause: ConnectionFlow.Pause? { harness.core.connections[id.slot].flow.pause }
-    var readLimit: Int { harness.core.connections.readLimit(of: id.slot) }
+    var readLimit: Int {
+        let isLong = harness.core.connections.allowsLongReads
+        return harness.core.connections.readLimit(of: id.slot, allowsLongReads: isLong)
+    }
     var wantsInput: Bool { readLimit > 0 }
     var isListed: Bool { harness.core.isListed(id) }
 

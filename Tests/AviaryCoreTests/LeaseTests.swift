@@ -5,7 +5,7 @@ import Testing
 
 @testable import AviaryCore
 
-/// Input beyond a connection's floor is leased before it is read.
+/// Input beyond a connection's floor is leased.
 @Suite(.unit)
 struct LeaseTests {
     private static let poolBytes = 24 << 20
@@ -55,7 +55,7 @@ struct LeaseTests {
 
         for _ in senders { for sender in senders.reversed() { sender.send() } }
         #expect(senders.allSatisfy { $0.errors == [0] })
-        #expect(harness.core.bufferedBytes == 0 && pool.frameBytes == 0)
+        #expect(harness.core.bufferedBytes == 0 && pool.inputBytes == 0)
     }
 
     @Test func `a waiting sender holds only its floor`() throws {
@@ -69,7 +69,7 @@ struct LeaseTests {
         var start = ByteBuffer(integer: Int32(1_000_000))
         start.writeRepeatingByte(0, count: sent - 4)
         harness.client().send(start)
-        #expect((pool.frameBytes > 0) == isLeased && harness.core.bufferedBytes == sent)
+        #expect((pool.inputBytes > 0) == isLeased && harness.core.bufferedBytes == sent)
     }
 
     @Test func `a frame that is larger than the pool is answered`() {
@@ -154,37 +154,67 @@ struct LeaseTests {
         #expect(harness.core.sessionCount < 100)
     }
 
-    // MARK: Busy connections
-
-    @Test func `busy connections take a quarter of the pool, and idle ones give way to others`() {
-        let data = String(value.prefix(3000))
-        let clients = (0..<30).map { _ in harness.client(timeout: 40_000) }
-        let isBusy = { (client: TestClient) in client.readLimit > BufferFloor.inputBytes }
-        for client in clients.prefix(24) { _ = client.set("/", data) }
-        for _ in 0..<20 { harness.advance(milliseconds: 250) }
-        #expect(clients.count(where: isBusy) == 24 && pool.busyBytes == Self.poolBytes / 4)
-
-        for _ in 0..<2 {
-            for client in [clients[0]] + clients.suffix(6) { _ = client.set("/", data) }
-            harness.advance(milliseconds: 250)
-        }
-        #expect(clients.indices.filter { isBusy(clients[$0]) } == [0] + Array(24..<30))
-        harness.core.checkInvariants()
+    @Test func `a pause of the server does not count against its senders`() {
+        let senders = halfSenders()
+        harness.advance(milliseconds: 10_000)
+        for _ in senders { for sender in senders { sender.send() } }
+        #expect(senders.allSatisfy { $0.errors == [0] })
     }
 
-    @Test func `a socket that has shrunk grows again for a leased frame, and no other does`() {
-        let shrunk = Sender(harness, value)
-        _ = shrunk.client.set("/", String(value.prefix(3000)))
-        let senders = halfSenders()
-        for _ in 0..<6 { harness.advance(milliseconds: 250) }
-        let flow = { (sender: Sender) in harness.core.connections[sender.client.id.slot].flow }
-        #expect(flow(shrunk).hasShrunk && !flow(shrunk).hasLargeSocket)
+    @Test(arguments: [true, false])
+    func `a sender has time to send again what the kernel dropped while it waited`(hasDropped: Bool)
+        throws
+    {
+        let senders = halfSenders(count: 100)
+        let late = try #require(senders.last)
+        var queues = SocketUse.Queues(of: late.client.id)
+        (queues.input, queues.hasDroppedInput) = (BufferFloor.socketBytes, hasDropped)
+        harness.core.connections.record(SocketUse(socketCount: 100, queues: [queues]))
 
-        shrunk.send(leaving: 1)
-        for sender in senders.prefix(3) { sender.send() }
-        #expect(flow(shrunk).hasLeasedFrame && flow(shrunk).hasLargeSocket)
-        #expect(flow(shrunk).inputCapacity > value.count + BusyLease.socketBytes)
-        #expect(senders.contains { flow($0).hasLeasedFrame && !flow($0).hasLargeSocket })
+        // It waits 3 s for its lease, and is then silent for 6 s, while others wait in turn.
+        for _ in 0..<12 { harness.advance(milliseconds: 250) }
+        senders[0].send()
+        senders[1].send()
+        late.send(leaving: 800_000)
+        #expect(harness.core.connections[late.client.id.slot].flow.hasLeasedFrame)
+        for _ in 0..<24 { harness.advance(milliseconds: 250) }
+        #expect(late.client.replies().isEmpty && late.client.isClosed != hasDropped)
+
+        // Its excuse does not last.
+        for _ in 0..<8 { harness.advance(milliseconds: 250) }
+        #expect(late.client.replies().isEmpty && late.client.isClosed)
+    }
+
+    // MARK: Long reads
+
+    @Test func `any number of light writers leave a newcomer its long reads`() {
+        let data = String(value.prefix(3000))
+        for _ in 0..<300 { _ = harness.client(timeout: 40_000).set("/", data) }
+        #expect(pool.inputBytes == 0 && harness.client().readLimit >= LongRead.byteCount)
+    }
+
+    @Test func `long reads end before waiting requests take the room of large frames`() {
+        let clients = (0..<300).map { _ in harness.client(timeout: 40_000) }
+        let newcomer = harness.client()
+        harness.persistsAtOnce = false
+        for client in clients {
+            var requests = ByteBuffer()
+            for xid in 1...Int32(200) {
+                requests.writeImmutableBuffer(
+                    client.frame(.setData, xid: xid) {
+                        $0.writeSet("/", String(value.prefix(1000)))
+                    })
+            }
+            while case let length = min(
+                client.readLimit, LongRead.byteCount, requests.readableBytes),
+                length > 0
+            {
+                client.send(requests.readSlice(length: length) ?? ByteBuffer())
+            }
+        }
+        let share = Self.poolBytes / 8 * 3
+        #expect((share...share + LongRead.byteCount).contains(pool.inputBytes))
+        #expect(newcomer.readLimit == BufferFloor.inputBytes)
         harness.core.checkInvariants()
     }
 }

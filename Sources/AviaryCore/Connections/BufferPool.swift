@@ -10,31 +10,24 @@ package enum BufferFloor {
     static let outputBytes = 4 << 10
 }
 
-/// What a busy connection leases, so that its reads are long and its client seldom waits, in bytes.
-package enum BusyLease {
-    /// Its socket's receive buffer: the size with which Linux begins.
-    package static let socketBytes = 128 << 10
+/// While the pool has plenty of room, a connection is read first and leases what is left over afterwards.
+package enum LongRead {
     /// The most that a driver reads at once.
-    package static let readBytes = 64 << 10
-    /// One read that is being processed, and the next.
-    static let inputBytes = 2 * readBytes
-    static let totalBytes = socketBytes + inputBytes
+    package static let byteCount = 64 << 10
+    /// The most that a connection holds that way: one read that is being processed, and the next.
+    static let inputBytes = 2 * byteCount
 }
 
 /// The leases of all connections, and the connections that wait for one.
 struct BufferPool: Sendable {
-    /// The leases for large frames, and for the requests of clients that are behind with their replies.
-    var frameBytes = 0
-    /// The `BusyLease`s, and what their sockets have grown by.
-    var busyBytes = 0
+    /// The leases for large frames, and for requests that have been read and wait.
+    var inputBytes = 0
     /// The leases for replies that are about to be built.
     var replyBytes = 0
     /// The number of frames that each address has leased.
     var frameCounts: [ByteString: Int] = [:]
     /// The connection that has leased a frame out of turn, because its address had none.
     var passer: ConnectionID?
-    /// Whether a connection has been refused a `BusyLease` since the last sweep.
-    var isBusyLeaseWanted = false
 
     /// Frames and replies have separate parts of the pool, so neither waits behind the other.
     var frameWaiters = LeaseQueue()
@@ -42,7 +35,6 @@ struct BufferPool: Sendable {
     /// The replies that need much of the pool, the oldest first; see `ConnectionTable.lacksRoom`.
     var hugeReplyWaiters: Deque<Waiter> = []
 
-    var inputBytes: Int { frameBytes &+ busyBytes }
     var hasWaiters: Bool { !frameWaiters.isEmpty || hasReplyWaiters }
     var hasReplyWaiters: Bool { !replyWaiters.isEmpty || !hugeReplyWaiters.isEmpty }
 }

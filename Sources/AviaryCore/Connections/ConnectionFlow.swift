@@ -67,17 +67,16 @@ struct ConnectionFlow: Sendable {
     private(set) var pauseNumber: UInt32 = 0
     var clock = WaitClock()
     var demand = Demand()
-    /// The input that the connection may hold beyond its floor and its `BusyLease`.
+    /// The input that the connection may hold beyond its floor.
     var inputLease = 0
     /// Whether that lease covers a large frame, which is the first one in `input`.
     var hasLeasedFrame = false
     /// The memory that the next request has leased for its reply.
     var replyLease = 0
-    /// When the connection last needed its `BusyLease`, in monotonic milliseconds; nil if it has none.
-    var busyAt: Int64?
-    /// Whether it has given a `BusyLease` back. Its client may then send segments that exceed the floor's
-    /// window, as on loopback or with jumbo frames, and TCP sends only one such window in 200 ms.
-    var hasShrunk = false
+    /// See `SocketUse.Queues.hasDroppedInput`.
+    var hasDroppedInput = false
+    /// When TCP will have sent such input again, in monotonic milliseconds.
+    private var retransmitsBy = Int64.min
 
     /// While the connection is held through a change of leader: when it is closed instead, in
     /// monotonic milliseconds. Its new output may stem from a log that is not established, and waits.
@@ -116,23 +115,13 @@ struct ConnectionFlow: Sendable {
     var isHeld: Bool { heldUntil != nil }
 
     /// The input that the connection may hold.
-    var inputCapacity: Int {
-        BufferFloor.inputBytes &+ inputLease &+ (busyAt == nil ? 0 : BusyLease.inputBytes)
-    }
+    var inputCapacity: Int { BufferFloor.inputBytes &+ inputLease }
 
     /// The part of `inputCapacity` that is not filled.
     var inputRoom: Int { @inline(__always) get { max(0, inputCapacity - input.byteCount) } }
 
     /// The part of the first frame that the connection has no room for.
     var unleasedFrameBytes: Int { max(0, input.firstFrameBytes - inputCapacity) }
-
-    /// What the first frame has to lease. A socket that has shrunk grows again for as long, or the frame
-    /// would keep others waiting for many seconds.
-    var frameLeaseBytes: Int {
-        unleasedFrameBytes + (hasShrunk && !hasLargeSocket ? BusyLease.socketBytes : 0)
-    }
-
-    var hasLargeSocket: Bool { busyAt != nil || hasShrunk && hasLeasedFrame }
 
     /// The size of the output that is next to go out. In a hold, that is only output from before it.
     var nextOutputBytes: Int {
@@ -146,7 +135,8 @@ struct ConnectionFlow: Sendable {
     /// Since when the client has neither read its backlog nor sent a step of a leased frame; nil if the
     /// server is waiting for neither.
     var stalledSince: Int64? {
-        isBlocked || pause == nil && hasLeasedFrame ? buffers.progressAt : nil
+        if isBlocked { return buffers.progressAt }
+        return pause == nil && hasLeasedFrame ? max(buffers.progressAt, retransmitsBy) : nil
     }
 
     /// Records that a request has advanced, which does not excuse unread replies.
@@ -156,9 +146,13 @@ struct ConnectionFlow: Sendable {
 
     /// Only `ConnectionTable.pause` calls this, since it keeps the queues of waiters.
     mutating func begin(_ pause: Pause?, at now: Now) {
-        // The client is not to blame for the time in which it was not read.
+        // The client is not to blame for the time in which it was not read. If its packets were dropped
+        // meanwhile, TCP has kept doubling its timeout, and may take as long again to send them.
         if self.pause != nil, !isBlocked {
             buffers.progressAt += now.monotonicMilliseconds - max(pausedAt, buffers.progressAt)
+            if hasDroppedInput, self.pause == .memory {
+                retransmitsBy = 2 * now.monotonicMilliseconds - pausedAt
+            }
         }
         if clock.queuedBytes <= 0 || pause == nil {
             (clock.queued, clock.queuedBytes) = (

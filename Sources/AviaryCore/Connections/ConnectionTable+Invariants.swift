@@ -56,13 +56,10 @@ extension ConnectionTable {
             all.count { $0.flow.pause == .memory } == waiters.count { isWaiting($0) },
             "a connection that waits for a lease is in one queue")
         precondition(
-            all.reduce(0) { $0 + $1.flow.inputLease } == pool.frameBytes, "leased input is counted")
+            all.reduce(0) { $0 + $1.flow.inputLease } == pool.inputBytes, "leased input is counted")
         precondition(
             all.reduce(0) { $0 + $1.flow.replyLease } == pool.replyBytes,
             "leased replies are counted")
-        precondition(
-            all.count { $0.flow.busyAt != nil } * BusyLease.totalBytes <= pool.busyBytes,
-            "busy connections are counted")
         precondition(
             all.count { $0.flow.hasLeasedFrame } == pool.frameCounts.values.reduce(0, +),
             "leased frames are counted by address")
@@ -70,6 +67,9 @@ extension ConnectionTable {
             pool.passer.map { contains($0) && self[$0.slot].flow.hasLeasedFrame } ?? true,
             "the connection that went out of turn still has its frame")
         for connection in all {
+            precondition(
+                connection.flow.input.byteCount <= connection.flow.inputCapacity,
+                "all input beyond the floor is leased")
             precondition(
                 !connection.flow.hasLeasedFrame || connection.flow.unleasedFrameBytes == 0,
                 "a lease covers its whole frame")

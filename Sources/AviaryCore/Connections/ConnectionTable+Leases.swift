@@ -2,8 +2,8 @@ import AviaryWire
 import DequeModule
 import NIOCore
 
-/// Leases all buffers beyond a connection's `BufferFloor` from one pool of `ceilingBytes`, before they are
-/// filled. Without its lease, a connection waits unread.
+/// Leases all buffers beyond a connection's `BufferFloor` from one pool of `ceilingBytes`. Unless the pool
+/// has room for a `LongRead`, that happens before they are filled, and a connection waits unread for its lease.
 ///
 /// Input may take half of the pool, and replies fill it to three quarters. So replies always have a quarter,
 /// and the last one is for events, which cannot wait.
@@ -23,35 +23,54 @@ extension ConnectionTable {
     /// same as `MeasuredMemory.isShort`.
     var isFull: Bool {
         @inline(__always) get {
-            // Busy leases are mostly empty, and a frame that is larger than the input's part must not
-            // take the replies' part.
-            let frameBytes = min(pool.frameBytes, ceilingBytes >> 1)
-            return drainingBytes &+ frameBytes > ceilingBytes &- ceilingBytes >> 2
+            // A frame that is larger than the input's part must not take the replies' part.
+            let inputBytes = min(pool.inputBytes, ceilingBytes >> 1)
+            return drainingBytes &+ inputBytes > ceilingBytes &- ceilingBytes >> 2
         }
     }
 
     // MARK: Input
 
+    /// Whether any connection may take a `LongRead`. Those leave a quarter of the input's part to large frames.
+    var allowsLongReads: Bool {
+        @inline(__always) get {
+            pool.inputBytes < (ceilingBytes >> 3) &* 3 && pool.frameWaiters.isEmpty && !isFull
+        }
+    }
+
+    /// The input that a connection has room for, with a `LongRead` if that is allowed.
+    @inline(__always)
+    func inputRoom(of slot: UInt32, allowsLongReads: Bool) -> Int {
+        let longBytes = allowsLongReads ? LongRead.inputBytes &- self[slot].flow.input.byteCount : 0
+        return max(self[slot].flow.inputRoom, longBytes)
+    }
+
     /// How many bytes the driver may read from a connection's socket.
-    mutating func readLimit(of slot: UInt32) -> Int {
-        let room = self[slot].flow.inputRoom
+    mutating func readLimit(of slot: UInt32, allowsLongReads: Bool) -> Int {
+        let room = inputRoom(of: slot, allowsLongReads: allowsLongReads)
         switch self[slot].flow.pause {
-        case nil: return room
+        case nil: return self[slot].flow.isBlocked ? self[slot].flow.inputRoom : room
         case .backlog,
             .memory where self[slot].flow.demand.missingBytes == 0:
             // The client may be blocked in a send, and its pings are behind its requests.
-            if room == 0 { leaseReadAhead(to: slot) }
+            if self[slot].flow.inputRoom == 0 { leaseReadAhead(to: slot) }
             return self[slot].flow.inputRoom
         case .turn, .login, .rate, .window, .memory, .election, .stop:
             // Requests are waiting already, so a short read would only cost a system call.
-            return self[slot].flow.busyAt != nil && room < BusyLease.readBytes ? 0 : room
+            return allowsLongReads && room < LongRead.byteCount ? 0 : room
         }
+    }
+
+    /// Leases what the last read has brought beyond the connection's capacity.
+    mutating func leaseUnleasedInput(of slot: UInt32) {
+        let byteCount = self[slot].flow.input.byteCount - self[slot].flow.inputCapacity
+        if byteCount > 0 { leaseInput(byteCount, to: slot) }
     }
 
     /// Leases the next read to a connection whose requests wait for its client. The step is small beside
     /// what it has filled, since it may have no more to send. It takes no more than it leaves for others.
     private mutating func leaseReadAhead(to slot: UInt32) {
-        let wanted = min(BusyLease.readBytes, self[slot].flow.input.byteCount / 4)
+        let wanted = min(LongRead.byteCount, self[slot].flow.input.byteCount / 4)
         let step = max(BufferFloor.inputBytes, wanted)
         let leftBytes = ceilingBytes / 2 - pool.inputBytes - step
         if self[slot].flow.inputLease + step <= leftBytes, step <= freeBytes {
@@ -69,7 +88,7 @@ extension ConnectionTable {
             self[slot].flow.input.byteCount >= BufferFloor.inputBytes
         else { return true }
 
-        let byteCount = self[slot].flow.frameLeaseBytes
+        let byteCount = self[slot].flow.unleasedFrameBytes
         if !pool.frameWaiters.isEmpty || !hasRoom(forFrame: byteCount) {
             // However many stalled senders one address has, they do not keep out the others.
             let isFirst = pool.frameCounts[self[slot].remote.host] == nil
@@ -90,7 +109,8 @@ extension ConnectionTable {
     }
 
     private mutating func grantFrame(to slot: UInt32, at now: Now) {
-        leaseInput(self[slot].flow.frameLeaseBytes, to: slot)
+        leaseInput(self[slot].flow.unleasedFrameBytes, to: slot)
+        precondition(self[slot].flow.unleasedFrameBytes == 0, "a lease covers its whole frame")
         if !exchange(&self[slot].flow.hasLeasedFrame, with: true) {
             let host = self[slot].remote.host
             pool.frameCounts[host, default: 0] += 1
@@ -102,14 +122,18 @@ extension ConnectionTable {
 
     private mutating func leaseInput(_ byteCount: Int, to slot: UInt32) {
         self[slot].flow.inputLease += byteCount
-        pool.frameBytes += byteCount
+        pool.inputBytes += byteCount
+        precondition(
+            (0...pool.inputBytes).contains(self[slot].flow.inputLease),
+            "a connection gives back only what it has leased")
     }
 
     /// Gives back what the connection's input no longer fills. Call when its first frame has gone.
     mutating func returnInput(of slot: UInt32) {
         if exchange(&self[slot].flow.hasLeasedFrame, with: false) {
             let host = self[slot].remote.host
-            let left = pool.frameCounts[host, default: 1] - 1
+            let left = pool.frameCounts[host, default: 0] - 1
+            precondition(left >= 0, "a leased frame is counted for its address")
             pool.frameCounts[host] = left > 0 ? left : nil
             if pool.passer == self[slot].id { pool.passer = nil }
         }
@@ -119,59 +143,6 @@ extension ConnectionTable {
         leaseInput(-min(lease, self[slot].flow.inputRoom), to: slot)
         self[slot].flow.input.shrink()
     }
-
-    // MARK: Busy connections
-
-    /// Gives a connection that has filled much of its floor a `BusyLease`, if nobody needs the room more.
-    mutating func noteBusy(_ slot: UInt32, at now: Now) {
-        if self[slot].flow.busyAt == nil {
-            guard leaseBusyBytes(BusyLease.totalBytes, upTo: ceilingBytes / 4, at: now) else {
-                return
-            }
-        }
-        self[slot].flow.busyAt = now.monotonicMilliseconds
-    }
-
-    /// See `ServerCore.leaseSocketGrowth`. It leaves a part of the room to further busy connections.
-    mutating func leaseSocketGrowth(_ byteCount: Int, at now: Now) -> Bool {
-        leaseBusyBytes(byteCount, upTo: ceilingBytes / 16 * 3, at: now)
-    }
-
-    private mutating func leaseBusyBytes(_ byteCount: Int, upTo limit: Int, at now: Now) -> Bool {
-        let fits = pool.busyBytes + byteCount <= limit && byteCount <= freeInputBytes
-        if fits, !pool.hasWaiters, !isFull {
-            pool.busyBytes += byteCount
-            return true
-        }
-
-        // A lease that could not fit an empty pool is no reason to take one away from anybody.
-        if byteCount <= limit {
-            pool.isBusyLeaseWanted = true
-            buffers.scheduleSweep(at: now)
-        }
-        return false
-    }
-
-    mutating func returnBusyLease(of slot: UInt32) {
-        guard self[slot].flow.busyAt.take() != nil else { return }
-        pool.busyBytes -= BusyLease.totalBytes
-        self[slot].flow.hasShrunk = true
-        self[slot].flow.input.shrink()
-    }
-
-    /// Takes the leases of idle connections back, but only for others that want the room. TCP cannot
-    /// withdraw a window, so the first burst into a smaller socket waits for a retransmission.
-    mutating func reclaimIdleLeases(_ context: inout StepContext) {
-        guard exchange(&pool.isBusyLeaseWanted, with: false) || pool.hasWaiters else { return }
-        let idleSince = context.now.monotonicMilliseconds - Self.idleMilliseconds
-        for slot in 0..<UInt32(slots.count) where self[slot].flow.busyAt ?? .max <= idleSince {
-            guard self[slot].flow.input.byteCount < BufferFloor.inputBytes else { continue }
-            returnBusyLease(of: slot)
-            listAgain(slot, &context)
-        }
-    }
-
-    private static let idleMilliseconds: Int64 = 1000
 
     // MARK: Replies
 
@@ -200,6 +171,7 @@ extension ConnectionTable {
 
     mutating func returnReplyLease(of slot: UInt32) {
         pool.replyBytes -= exchange(&self[slot].flow.replyLease, with: 0)
+        precondition(pool.replyBytes >= 0, "only a leased reply is given back")
     }
 
     // MARK: Waiters
@@ -219,7 +191,7 @@ extension ConnectionTable {
     private mutating func grantFrames(_ context: inout StepContext) {
         while let waiter = pool.frameWaiters.next {
             let (slot, isServed) = (waiter.id.slot, isWaiting(waiter))
-            if isServed, !hasRoom(forFrame: self[slot].flow.frameLeaseBytes) { return }
+            if isServed, !hasRoom(forFrame: self[slot].flow.unleasedFrameBytes) { return }
             pool.frameWaiters.removeNext(isServed: isServed)
             guard isServed else { continue }
 
@@ -246,22 +218,5 @@ extension ConnectionTable {
         pool.replyBytes += self[slot].flow.replyLease
         pause(slot, .turn, &context)
         list(slot, &context)
-    }
-}
-
-extension ServerCore {
-    /// Leases room for the kernel to enlarge a distant client's receive buffer.
-    ///
-    /// - Returns: false if there is none. Otherwise the driver must give it back with `returnSocketGrowth`.
-    package mutating func leaseSocketGrowth(byteCount: Int, at now: Now) -> Bool {
-        connections.leaseSocketGrowth(byteCount, at: now)
-    }
-
-    package mutating func returnSocketGrowth(byteCount: Int, into output: inout StepEffects) {
-        enter(&output)
-        defer { leave(&output) }
-        connections.pool.busyBytes -= byteCount
-        precondition(connections.pool.busyBytes >= 0, "only what was leased is given back")
-        connections.grantMemory(&context)
     }
 }

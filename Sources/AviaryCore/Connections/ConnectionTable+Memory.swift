@@ -40,6 +40,16 @@ extension ConnectionTable {
     mutating func chargeInput(of slot: UInt32, _ context: inout StepContext) {
         let byteCount = self[slot].flow.input.byteCount
         buffers.change(&slots[Int(slot)].flow.buffers, at: context.now) { $0.input = byteCount }
+        leaseUnleasedInput(of: slot)
+    }
+
+    mutating func record(_ sockets: SocketUse) {
+        buffers.socketBytes = sockets.replyBytes
+        for queues in sockets.queues where queues.hasDroppedInput {
+            if let id = queues.connection, contains(id) {
+                self[id.slot].flow.hasDroppedInput = true
+            }
+        }
     }
 
     mutating func record(_ report: BacklogReport, of slot: UInt32, _ context: inout StepContext) {
@@ -69,8 +79,7 @@ extension ConnectionTable {
     mutating func sweepBacklogs(_ context: inout StepContext) {
         let time = context.now.monotonicMilliseconds
         guard buffers.deadline <= time else { return }
-        buffers.deadline = .max
-        reclaimIdleLeases(&context)
+        excuseSenders(for: time - exchange(&buffers.deadline, with: .max), at: time)
         grantHugeReplies(&context)
         grantMemory(&context)
 
@@ -99,6 +108,15 @@ extension ConnectionTable {
         if !stalled.isEmpty || pool.hasWaiters { buffers.scheduleSweep(at: context.now) }
     }
 
+    /// A server that is late for its sweep has been stopped or overloaded, and has not read its sockets either.
+    private mutating func excuseSenders(for milliseconds: Int64, at time: Int64) {
+        for index in slots.indices
+        where slots[index].flow.hasLeasedFrame && !slots[index].flow.isBlocked {
+            let progressAt = slots[index].flow.buffers.progressAt
+            slots[index].flow.buffers.progressAt = min(time, progressAt + milliseconds)
+        }
+    }
+
     /// Enforces the hard limit on buffers by dropping the connections with the largest and oldest
     /// backlogs. Throttling alone is not enough, because commits fire watches however slowly the
     /// watchers read. A connection with only one queued piece is never dropped.
@@ -119,7 +137,7 @@ extension ConnectionTable {
 
     /// A lease that is still empty is no reason to drop anybody.
     private var backlogBytes: Int {
-        buffers.usage.output + min(pool.frameBytes, buffers.usage.input)
+        buffers.usage.output + min(pool.inputBytes, buffers.usage.input)
     }
 
     private mutating func drop(_ slot: UInt32, _ context: inout StepContext) {
@@ -140,7 +158,6 @@ extension ConnectionTable {
         self[slot].flow.demand = Demand()
         chargeInput(of: slot, &context)
         returnInput(of: slot)
-        returnBusyLease(of: slot)
         returnReplyLease(of: slot)
         pause(slot, nil, &context)
     }

@@ -15,9 +15,11 @@ extension ConnectionTable {
         else { return takeBusyOutbox(of: slot, limit: limit, &context) }
         (self[slot].flow.isListed, self[slot].flow.isReading) = (false, true)
         self[slot].load.bytesOut &+= self[slot].flow.outbox.readableBytes
+        let isLong = allowsLongReads
         return Outbox(
             bytes: exchange(&self[slot].flow.outbox, with: ByteBuffer()), next: .read,
-            readLimit: self[slot].flow.inputCapacity, isBusy: self[slot].flow.hasLargeSocket,
+            readLimit: inputRoom(of: slot, allowsLongReads: isLong),
+            leasedReadLimit: self[slot].flow.inputRoom, allowsLongReads: isLong,
             firedEvents: exchange(&self[slot].flow.firedEvents, with: 0))
     }
 
@@ -36,8 +38,9 @@ extension ConnectionTable {
             (outbox.isDrained, outbox.lingers) = (true, lingers)
         }
         outbox.inputBytes = self[slot].flow.input.byteCount
-        outbox.readLimit = readLimit(of: slot)
-        outbox.isBusy = self[slot].flow.hasLargeSocket
+        outbox.allowsLongReads = allowsLongReads
+        outbox.readLimit = readLimit(of: slot, allowsLongReads: outbox.allowsLongReads)
+        outbox.leasedReadLimit = min(outbox.readLimit, self[slot].flow.inputRoom)
         self[slot].flow.isReading = outbox.wantsInput
         if isWithheld || self[slot].flow.isBlocked && next != .close { return outbox }
         self[slot].flow.isListed = false

@@ -24,8 +24,10 @@ package struct Outbox: Sendable {
     package var lingers = false
     /// How many bytes the driver may read from the socket, until it takes the next outbox.
     package var readLimit = BufferFloor.inputBytes
-    /// Whether the socket's receive buffer is that of a `BusyLease`, and not of the `BufferFloor`.
-    package var isBusy = false
+    /// The part of `readLimit` that is leased. The rest holds only while the latest outbox of any
+    /// connection `allowsLongReads`.
+    package var leasedReadLimit = BufferFloor.inputBytes
+    package var allowsLongReads = false
     /// The size of the requests that are waiting for a turn.
     package var inputBytes = 0
     /// The size of output that exceeded the driver's limit. The driver must come back for it.

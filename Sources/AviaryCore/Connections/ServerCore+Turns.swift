@@ -30,12 +30,6 @@ extension ServerCore {
         guard connections.contains(id), connections[slot].phase != .closing else { return }
         connections.active.insert(slot)
 
-        // TLS and the boundaries of frames keep a read from filling all of the floor.
-        let inputBytes = connections[slot].flow.input.byteCount &+ bytes.readableBytes
-        if inputBytes >= BufferFloor.inputBytes / 2, bytes.readableBytes > 0 {
-            connections.noteBusy(slot, at: now)
-        }
-
         // Frames that were read earlier do not renew a session, unless they have kept the server
         // from reading the client's pings.
         let isAlive = bytes.readableBytes > 0 || !connections[slot].flow.isReading

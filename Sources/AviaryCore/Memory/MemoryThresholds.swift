@@ -17,7 +17,7 @@ package struct MemoryThresholds: Hashable, Sendable {
     var tolerance: Int { limit / 32 }
     /// What clients may hold however full the tree is. Their buffers get as much again.
     var clientShare: Int { limit / 16 }
-    /// The budget for the sockets' unsent output.
+    /// The budget for the sockets' unsent output, and the measure of their `ReceiveBudget`.
     var socketShare: Int { limit / 16 }
     /// The most that is withheld from new sessions for the connections' sockets and their growth.
     /// It leaves the process itself more than three quarters of the limit.

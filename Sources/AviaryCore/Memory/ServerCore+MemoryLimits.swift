@@ -35,7 +35,7 @@ extension ServerCore {
 
         var budget = MemoryBudget(limitBytes: bytes, settings)
         budget.measured = limits
-        connections.buffers.socketBytes = sockets.replyBytes
+        connections.record(sockets)
         adopt(budget)
 
         database.sweepAbandonedWatches(byteCount: remedies.sweptBytes, &connections, &context)

@@ -8,6 +8,8 @@ package struct SocketUse: Hashable, Sendable {
         package var output = 0
         /// The peer has acknowledged none of the output for seconds.
         package var isStalled = false
+        /// The kernel has had to drop input, which the peer sends again after ever longer pauses.
+        package var hasDroppedInput = false
 
         package init(of connection: ConnectionID?) { self.connection = connection }
     }
@@ -15,6 +17,7 @@ package struct SocketUse: Hashable, Sendable {
     /// A socket with its file, inode, dentry and epoll entry.
     private static let bytesPerSocket = 4 << 10
 
+    let socketCount: Int
     let queues: [Queues]
     package let totalBytes: Int
     let queuedBytes: Int
@@ -24,7 +27,7 @@ package struct SocketUse: Hashable, Sendable {
 
     /// - Parameter queues: those that are not empty.
     package init(socketCount: Int = 0, queues: [Queues] = []) {
-        self.queues = queues
+        (self.socketCount, self.queues) = (socketCount, queues)
         queuedBytes = queues.reduce(0) { $0 + $1.input + $1.output }
         replyBytes = queues.reduce(0) {
             $0 + ($1.connection == nil || $1.isStalled ? 0 : $1.output)

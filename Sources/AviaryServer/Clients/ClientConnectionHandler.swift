@@ -5,6 +5,7 @@ import AviarySystem
 import AviaryTLS
 import AviaryWire
 package import NIOCore
+import Synchronization
 
 /// Moves bytes between one client's socket and the core. The queues, and the decisions about
 /// them, are in the core's `ConnectionFlow`.
@@ -104,7 +105,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         id = driver.connect(self, from: remote, on: context.eventLoop)
         if isPlain { usePlaintext(on: context.channel, from: remote) }
         guard let id else { return close() }
-        meter = SocketMeter(context.channel, driver, isBusy: false)
+        meter = SocketMeter(context.channel, driver)
         meter?.connection = id
     }
 
@@ -298,9 +299,10 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
 
     private func take(_ outbox: Outbox) {
         (next, wantsInput) = (outbox.next, outbox.wantsInput)
-        // A closing connection is only read to discard what its client still sends.
-        readLimit.byteCount = next == .close ? .max : outbox.readLimit
-        if next != .close { meter?.setBusy(outbox.isBusy) }
+        readLimit.follow(outbox)
+        if next != .close {
+            buffers.allowsLongReads.store(outbox.allowsLongReads, ordering: .relaxed)
+        }
         if outbox.firedEvents > 0 { firedEvents += outbox.firedEvents }
         if next != .read {
             requestTurn(inputBytes: outbox.inputBytes, outputBytes: outbox.withheldBytes)

@@ -5,14 +5,19 @@ import Synchronization
 /// The pool of read buffers for one event loop. A connection holds a buffer only while its bytes
 /// are being processed, so an idle connection holds none.
 final class ReadBuffers: Sendable {
-    private static let capacity = BusyLease.readBytes
+    private static let capacity = LongRead.byteCount
     /// The pool size. One is enough unless a read occurs while another is being processed.
     private static let kept = 2
 
     private let free = Mutex<[ByteBuffer]>([])
 
-    /// A buffer with room for at most `limit` bytes.
-    fileprivate func take(limit: Int, _ allocator: ByteBufferAllocator) -> ByteBuffer {
+    /// From the latest outbox on this loop, so each loop takes at most one long read too many.
+    let allowsLongReads = Atomic(false)
+
+    /// A buffer with room for no more than the limit allows now.
+    fileprivate func take(within limits: ReadLimit, _ allocator: ByteBufferAllocator) -> ByteBuffer
+    {
+        let limit = limits.byteCount(isLong: allowsLongReads.load(ordering: .relaxed))
         var buffer = free.withLock { $0.popLast() } ?? allocator.buffer(capacity: Self.capacity)
         if limit < Self.capacity {
             buffer.moveWriterIndex(to: Self.capacity - limit)
@@ -36,11 +41,19 @@ final class ReadLimit: Sendable {
     /// NIO may read once more after the core has wanted a pause, and must not take that for the end.
     private static let minimumBytes = 1 << 10
 
-    private let stored = Atomic(BufferFloor.inputBytes)
+    private let long = Atomic(BufferFloor.inputBytes)
+    private let leased = Atomic(BufferFloor.inputBytes)
 
-    var byteCount: Int {
-        get { stored.load(ordering: .relaxed) }
-        set { stored.store(max(Self.minimumBytes, newValue), ordering: .relaxed) }
+    fileprivate func byteCount(isLong: Bool) -> Int {
+        max(
+            Self.minimumBytes,
+            isLong ? long.load(ordering: .relaxed) : leased.load(ordering: .relaxed))
+    }
+
+    func follow(_ outbox: Outbox) {
+        // A closing connection is only read to discard what its client still sends.
+        long.store(outbox.next == .close ? .max : outbox.readLimit, ordering: .relaxed)
+        leased.store(outbox.next == .close ? .max : outbox.leasedReadLimit, ordering: .relaxed)
     }
 }
 
@@ -63,7 +76,7 @@ struct ReadBufferAllocator: RecvByteBufferAllocator {
     func buffer(allocator: ByteBufferAllocator) -> ByteBuffer {
         isFirst
             ? allocator.buffer(capacity: Self.firstCapacity)
-            : buffers.take(limit: limit.byteCount, allocator)
+            : buffers.take(within: limit, allocator)
     }
 
     /// - Returns: always true, meaning that the next buffer may be larger. Otherwise NIO would not

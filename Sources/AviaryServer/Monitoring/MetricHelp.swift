@@ -7,7 +7,7 @@ enum MetricHelp {
         "tls_reload_failed", "audit_lines_dropped", "memory_limit_bytes",
         "memory_tree_bytes", "memory_tree_limit_bytes", "memory_buffer_bytes",
         "memory_cache_bytes", "memory_connection_bytes", "memory_watch_bytes",
-        "memory_used_bytes", "memory_socket_bytes",
+        "memory_used_bytes", "memory_socket_bytes", "memory_limited_sockets_total",
         "memory_old_tree_bytes", "flags_unconfirmed",
         "memory_unexplained_bytes", "memory_refused_sessions_total", "standard_response_max_bytes",
         "memory_refused_writes_total", "memory_dropped_connections_total", "slow_requests_total",
@@ -132,6 +132,8 @@ enum MetricHelp {
             "The measured memory that counts against the limit: anonymous memory and sockets.",
         "memory_socket_bytes":
             "What the kernel holds for the sockets of the client and admin ports.",
+        "memory_limited_sockets_total":
+            "Times that a receive buffer could not grow, or had to shrink, for lack of memory.",
         "memory_cache_bytes": "Cached listings and paths.",
         "memory_connection_bytes": "The fixed cost of the client connections.",
         "memory_watch_bytes": "The memory of all watches.",

@@ -51,6 +51,9 @@ extension Metrics {
         let use = driver.memoryUse
         gauge("memory_used_bytes", use.total)
         gauge("memory_socket_bytes", use.sockets.totalBytes)
+        counter(
+            "memory_limited_sockets_total",
+            driver.sockets.withLock { $0.receiveBudget.limitedCount })
         gauge("memory_cache_bytes", use.caches)
         gauge("memory_connection_bytes", use.connections)
         gauge("memory_watch_bytes", use.watches)

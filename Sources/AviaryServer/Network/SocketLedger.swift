@@ -20,7 +20,8 @@ struct SocketLedger: Sendable {
     private static let stallMilliseconds: Int64 = 5000
 
     var openCount = 0
-    var budget = UnsentBudget()
+    var unsentBudget = UnsentBudget()
+    var receiveBudget = ReceiveBudget()
     private(set) var use = SocketUse()
     private var entries: [ObjectIdentifier: Entry] = [:]
 
@@ -34,7 +35,7 @@ struct SocketLedger: Sendable {
         let backlog = moved.written > 0 ? nil : entries[key]?.backlog
         entries[key] = Entry(
             socket: socket, connection: connection, isPaused: isPaused, backlog: backlog)
-        return budget.noteTraffic(byteCount: moved.read + moved.written)
+        return unsentBudget.noteTraffic(byteCount: moved.read + moved.written)
     }
 
     mutating func remove(_ key: ObjectIdentifier) {
@@ -57,13 +58,13 @@ struct SocketLedger: Sendable {
         }
         for key in idle { remove(key) }
         use = SocketUse(socketCount: openCount, queues: all)
-        budget.record(use, limitBytes: limitBytes)
+        unsentBudget.record(use, limitBytes: limitBytes)
         return use
     }
 
     private static func measure(_ entry: inout Entry, at time: Int64) -> SocketUse.Queues {
         var queues = SocketUse.Queues(of: entry.connection)
-        (queues.input, queues.output, _) = entry.socket.memory
+        (queues.input, queues.output, _, queues.hasDroppedInput) = entry.socket.memory
         let bytes = queues.output > 0 ? entry.socket.unacknowledgedBytes : 0
         // Up to a batch may have been written unreported, so a shorter queue says nothing about progress.
         if let backlog = entry.backlog, backlog.bytes > batchBytes, bytes >= backlog.bytes {

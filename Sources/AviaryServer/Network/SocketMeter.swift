@@ -11,12 +11,8 @@ final class SocketMeter: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = IOData
 
-    /// How long a receive buffer may grow before other sockets get their turn.
-    private static let growthTime = TimeAmount.seconds(1)
-    /// The size to which Linux grows a receive buffer, by default 6 MiB.
-    private static let maximumInputBytes =
-        (try? readTextFile("/proc/sys/net/ipv4/tcp_rmem"))?.split(whereSeparator: \.isWhitespace)
-        .last.flatMap { Int($0) } ?? 6 << 20
+    /// Reads are timed in batches of this size, so that small requests seldom look at the clock.
+    private static let timedBytes = 2 << 10
 
     var connection: ConnectionID?
     private let driver: ServerDriver
@@ -27,41 +23,34 @@ final class SocketMeter: ChannelDuplexHandler {
     /// Whether the server may have stopped reading the socket.
     private var isPaused = false
     private var unsentLimit: Int?
-    /// Whether the receive buffer has the size of a `BusyLease`, and so may grow further.
-    private var isBusy: Bool
-    /// The end of the current attempt to grow the receive buffer.
-    private var growth: Scheduled<Void>?
-    /// What the receive buffer has grown by, or may, and has leased from the core.
-    private var growthBytes = 0
+    private var untimedBytes = 0
+    /// Nil until it has been read from in earnest, and if the kernel sizes it.
+    private var input: ReceiveBuffer?
+    private var isInputKnown = false
+    /// The next review of a borrowed receive buffer.
+    private var review: Scheduled<Void>?
 
-    /// - Parameter isBusy: false if the socket has inherited the `BufferFloor` from its listener.
-    init?(_ channel: any Channel, _ driver: ServerDriver, isBusy: Bool) {
+    init?(_ channel: any Channel, _ driver: ServerDriver) {
         guard let socket = try? channel.withSocket({ KernelSocket($0) }) else { return nil }
         (self.channel, self.socket, self.driver) = (channel, socket, driver)
-        self.isBusy = isBusy
         driver.sockets.withLock { $0.openCount += 1 }
-        socket.setInput(isFrozen: true)
+        socket.freezeInput()
     }
 
     func close() {
         guard channel.take() != nil else { return }
+        review.take()?.cancel()
+        let input = input.take()
         driver.sockets.withLock {
             $0.remove(ObjectIdentifier(self))
             $0.openCount -= 1
+            if let input { $0.receiveBudget.release(input) }
         }
-        endGrowth(keeping: 0)
-    }
-
-    /// Gives the socket the receive buffer of a `BusyLease`, or takes it back.
-    func setBusy(_ isBusy: Bool) {
-        guard exchange(&self.isBusy, with: isBusy) != isBusy, channel?.isActive == true else {
-            return
-        }
-        socket.resizeInput(to: isBusy ? BusyLease.socketBytes : BufferFloor.socketBytes)
-        endGrowth(keeping: 0)
     }
 
     func didRead(_ byteCount: Int) {
+        untimedBytes &+= byteCount
+        if untimedBytes >= Self.timedBytes { timeInput() }
         moved.read += byteCount
         if moved.read >= SocketLedger.batchBytes { report() }
     }
@@ -75,49 +64,55 @@ final class SocketMeter: ChannelDuplexHandler {
         if exchange(&self.isPaused, with: isPaused) != isPaused { report() }
     }
 
+    /// Nil once it is closed, since its descriptor may belong to another socket by then.
+    private var activeChannel: (any Channel)? { channel?.isActive == true ? channel : nil }
+
     private func report() {
-        // A closed channel's descriptor may belong to another socket by now.
-        guard let channel, channel.isActive else { return }
+        guard let channel = activeChannel else { return }
         let moved = exchange(&moved, with: (0, 0))
         let (isDue, unsent) = driver.sockets.withLock {
             let isDue = $0.note(
                 moved, on: socket, key: ObjectIdentifier(self), of: connection, isPaused: isPaused)
-            return (isDue, $0.budget.unsentLimitBytes)
+            return (isDue, $0.unsentBudget.unsentLimitBytes)
         }
         if exchange(&unsentLimit, with: unsent) != unsent { socket.limitUnsent(to: unsent) }
-        if isBusy, growth == nil, moved.read >= SocketLedger.batchBytes {
-            letInputGrow(on: channel.eventLoop)
+        if input?.isBorrowed == true {
+            resizeInput { budget, input in budget.reclaim(&input, socket.resizeInput) }
         }
         // The pending write belongs in the measurement.
         if isDue { channel.eventLoop.execute { [driver] in driver.measureMemory() } }
     }
 
-    /// One read can grow a receive buffer tenfold, so its maximum is leased until it is frozen again.
-    private func letInputGrow(on loop: any EventLoop) {
-        let byteCount = Self.maximumInputBytes - BusyLease.socketBytes - growthBytes
-        guard byteCount > 0 else { return }
-        if driver.enter({ core, _, now in core.leaseSocketGrowth(byteCount: byteCount, at: now) }) {
-            growthBytes += byteCount
-            socket.setInput(isFrozen: false)
+    // MARK: The receive buffer
+
+    private func timeInput() {
+        let byteCount = exchange(&untimedBytes, with: 0)
+        if !exchange(&isInputKnown, with: true), activeChannel != nil {
+            input = socket.receiveBuffer
         }
-        growth = loop.assumeIsolated().scheduleTask(in: Self.growthTime) { self.freezeInput() }
+
+        let time = Int64(NIODeadline.now().uptimeNanoseconds / 1000)
+        guard input?.noteRead(byteCount, at: time) == true else { return }
+        resizeInput { budget, input in budget.grow(&input, socket.resizeInput) }
     }
 
-    private func freezeInput() {
-        growth = nil
-        guard channel?.isActive == true else { return }
-        socket.setInput(isFrozen: true)
-        endGrowth(keeping: max(0, socket.memory.inputLimit - BusyLease.socketBytes))
+    private func reviewInput() {
+        review = nil
+        resizeInput { budget, input in
+            budget.review(&input, hasInput: socket.memory.input > 0, socket.resizeInput)
+        }
     }
 
-    private func endGrowth(keeping keptBytes: Int) {
-        growth.take()?.cancel()
-        let byteCount = growthBytes - keptBytes
-        guard byteCount > 0 else { return }
-        growthBytes = keptBytes
-        driver.enter { core, effects, _ in
-            core.returnSocketGrowth(byteCount: byteCount, into: &effects)
-        }
+    /// Lets the budget decide on the receive buffer, and keeps reviewing it while it is borrowed.
+    private func resizeInput(_ decide: (inout ReceiveBudget, inout ReceiveBuffer) -> Void) {
+        guard let channel = activeChannel, var input else { return }
+        driver.sockets.withLock { decide(&$0.receiveBudget, &input) }
+        self.input = input
+
+        guard input.isBorrowed, review == nil else { return }
+        review = channel.eventLoop.assumeIsolated().scheduleTask(
+            in: .milliseconds(ReceiveBuffer.reviewMilliseconds)
+        ) { self.reviewInput() }
     }
 
     // MARK: In a pipeline
@@ -146,10 +141,18 @@ final class SocketMeter: ChannelDuplexHandler {
     }
 }
 
+extension KernelSocket {
+    /// Nil if its size is not the server's to choose.
+    fileprivate var receiveBuffer: ReceiveBuffer? {
+        guard Self.controlsInput, let trip = roundTripMicroseconds else { return nil }
+        return ReceiveBuffer(byteCount: memory.inputLimit, roundTripMicroseconds: trip)
+    }
+}
+
 extension Monitor {
     /// Bounds and counts what the kernel holds for an accepted channel. Call on its event loop.
     package func meter(_ channel: any Channel) throws {
-        guard let meter = SocketMeter(channel, driver, isBusy: true) else { return }
+        guard let meter = SocketMeter(channel, driver) else { return }
         try channel.pipeline.syncOperations.addHandler(meter, position: .first)
     }
 }

@@ -29,6 +29,7 @@ struct MemoryMix {
         /// When its habit begins.
         var startMilliseconds = 0
         var isEncrypted = false
+        var roundTripMicroseconds = 50
         /// Whether the clients bring sessions, like those of a member that has stopped.
         var isReturning = false
     }
@@ -41,7 +42,7 @@ struct MemoryMix {
     var largeValueBytes: Int
     var loadMilliseconds = 12_000
     var heap: ModelledHeap
-    /// The size to which the kernel grows a receive buffer, if the server lets it.
+    /// The maximum of `tcp_rmem`.
     var maximumReceiveBytes: Int
     /// The socket events that pass while a measurement or a trim waits for its thread.
     var lag = 1
@@ -83,6 +84,7 @@ extension MemoryMix {
         crowd.startMilliseconds = crowd.arrivalMilliseconds + random.below(3000)
         crowd.isEncrypted = random.below(2) == 0
         crowd.isReturning = random.below(3) == 0
+        crowd.roundTripMicroseconds = [50, 5000, 80_000][random.below(3)]
 
         // Each count is the memory that the crowd would like, divided by the rough cost of one client.
         switch random.below(9) {

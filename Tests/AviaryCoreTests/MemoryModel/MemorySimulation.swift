@@ -41,6 +41,7 @@ final class MemorySimulation {
     /// The first one writes the tree, and then sends a small request in each tick.
     private var clients: [ModelledClient] = []
     private var violation: Violation?
+    private var receiveBuffersFittedAt = 0
 
     convenience init(seed: UInt64) {
         var random = SeededRandom(seed: seed)
@@ -152,7 +153,11 @@ final class MemorySimulation {
         if server.peakBytes > mix.limitBytes {
             throw .limitExceeded(share: share(server.peakBytes))
         }
-        if server.receiveGrowthBytes > mix.limitBytes / 16 { throw .receiveBuffersOverBudget }
+
+        // A loan goes back after the next measurement and review.
+        let roomBytes = max(mix.limitBytes / 32 * 5, mix.limitBytes - server.truth.lasting)
+        if server.receiveGrowthBytes <= roomBytes { receiveBuffersFittedAt = server.time }
+        if server.time - receiveBuffersFittedAt > 3000 { throw .receiveBuffersOverBudget }
     }
 
     private func judge(_ deed: ModelledServer.Deed) {

@@ -69,7 +69,9 @@ final class ModelledClient {
     }
 
     func connect() {
-        let socket = server.connect(client: number, isEncrypted: crowd.isEncrypted)
+        let socket = server.connect(
+            client: number, isEncrypted: crowd.isEncrypted,
+            roundTripMicroseconds: crowd.roundTripMicroseconds)
         self.socket = socket
         batchCount = 0
         socket.requests = requests.handshake(of: session)

@@ -61,6 +61,9 @@ final class ModelledServer {
     private var now = Now(monotonicMilliseconds: 1_000_000, wallMilliseconds: 1_700_000_000_000)
     private var heap: ModelledHeap
     private var budget = UnsentBudget()
+    /// At the size of a real server.
+    private var receiveBudget = ReceiveBudget()
+    private var allowsLongReads = false
 
     /// By slot.
     private var sockets: [ModelledSocket?] = []
@@ -130,6 +133,7 @@ final class ModelledServer {
         }
 
         if time % 1000 == 0 { measure() }
+        if time % Int(ReceiveBuffer.reviewMilliseconds) == 0 { reviewReceiveBuffers() }
         if time % 5000 == 0 {
             // Far from the limit, the server trims at every second check.
             let thresholds = MemoryThresholds(limit: limitBytes)
@@ -181,14 +185,14 @@ final class ModelledServer {
     // MARK: The client's end of a socket
 
     /// - Parameter client: the number by which a `Deed` names the client.
-    func connect(client: Int, isEncrypted: Bool) -> ModelledSocket {
+    func connect(client: Int, isEncrypted: Bool, roundTripMicroseconds: Int) -> ModelledSocket {
         let remote = RemoteAddress(host: Self.host, port: client)
         guard let id = core.connect(from: remote, at: now, into: &effects) else {
             preconditionFailure("the number of connections has no limit")
         }
         if isEncrypted { core.secured(id, certificate: nil) }
         let socket = ModelledSocket(
-            id, isEncrypted: isEncrypted, receiveBufferBytes: BufferFloor.socketBytes / scale)
+            id, isEncrypted: isEncrypted, roundTripMicroseconds: roundTripMicroseconds)
         while sockets.count <= id.slot { sockets.append(nil) }
         sockets[Int(id.slot)] = socket
         socketCount += 1
@@ -200,7 +204,7 @@ final class ModelledServer {
     ///
     /// - Returns: the number of bytes that fitted.
     func send(upTo limit: Int, on socket: ModelledSocket) -> Int {
-        let fitting = min(socket.requests.readableBytes, socket.receiveBufferBytes)
+        let fitting = min(socket.requests.readableBytes, socket.receiveBuffer.byteCount / scale)
         let count = min(limit, fitting - socket.inputBytes)
         if count <= 0 { return 0 }
         if socket.readLimit == 0 { unnoticedBytes += count }
@@ -240,7 +244,11 @@ final class ModelledServer {
     private func serve(_ socket: ModelledSocket) {
         if socket.isBlocked, socket.unsentBytes == 0 { report(socket) }
         while !socket.isClosed {
-            let count = min(socket.inputBytes, socket.readLimit, BusyLease.readBytes / scale)
+            // A socket that the core has asked for is read once more, even if its long read has lapsed.
+            let limit =
+                allowsLongReads
+                ? socket.readLimit : min(socket.readLimit, max(1, socket.leasedReadLimit))
+            let count = min(socket.inputBytes, limit, LongRead.byteCount / scale)
             guard count > 0 || socket.takesMore && !socket.isBlocked else { break }
 
             var bytes = socket.requests.readSlice(length: count) ?? ByteBuffer()
@@ -266,10 +274,8 @@ final class ModelledServer {
 
     private func takeOutbox(of socket: ModelledSocket) {
         let outbox = core.takeOutbox(of: socket.id, at: now)
-        socket.readLimit = outbox.readLimit
-        if exchange(&socket.isBusy, with: outbox.isBusy) != outbox.isBusy {
-            resizeInput(of: socket)
-        }
+        (socket.readLimit, socket.leasedReadLimit) = (outbox.readLimit, outbox.leasedReadLimit)
+        if outbox.next != .close { allowsLongReads = outbox.allowsLongReads }
         switch outbox.next {
         case .takeMore: socket.takesMore = true
         case .read, .wait: socket.takesMore = false
@@ -301,8 +307,8 @@ final class ModelledServer {
         if !socket.isBlocked { unreportedBytes -= socket.unsentBytes }
         connectionBytes -= Self.connectionBytes + (socket.isEncrypted ? Self.encryptionBytes : 0)
         connectionBytes -= socket.touchedInputBytes + socket.touchedOutputBytes
-        socket.isBusy = false
-        resizeInput(of: socket)
+        receiveBudget.release(socket.receiveBuffer)
+        receiveGrowthBytes -= (socket.receiveBuffer.byteCount - BufferFloor.socketBytes) / scale
 
         core.disconnect(socket.id, into: &effects)
         carryOut()
@@ -347,22 +353,27 @@ final class ModelledServer {
         touch(&socket.touchedInputBytes, byteCount, on: socket)
         if budget.noteTraffic(byteCount: byteCount) { measurementDelay = measurementDelay ?? lag }
 
-        // Only a sender that fills its receive buffer makes the kernel grow it.
-        let isFilled = socket.inputBytes + byteCount == socket.receiveBufferBytes
-        let moreBytes = maximumReceiveBytes - socket.receiveBufferBytes
-        if isFilled, socket.isBusy, moreBytes > 0,
-            core.leaseSocketGrowth(byteCount: moreBytes, at: now)
-        {
-            socket.growthBytes = moreBytes
-            receiveGrowthBytes += moreBytes
-            socket.receiveBufferBytes = maximumReceiveBytes
+        if socket.receiveBuffer.noteRead(byteCount * scale, at: Int64(time) * 1000) {
+            let kernel = resizing(socket)
+            receiveBudget.grow(&socket.receiveBuffer, kernel)
+        }
+        let kernel = resizing(socket)
+        receiveBudget.reclaim(&socket.receiveBuffer, kernel)
+    }
+
+    private func reviewReceiveBuffers() {
+        for case let socket? in sockets where socket.receiveBuffer.isBorrowed {
+            let kernel = resizing(socket)
+            receiveBudget.review(&socket.receiveBuffer, hasInput: socket.inputBytes > 0, kernel)
         }
     }
 
-    private func resizeInput(of socket: ModelledSocket) {
-        let byteCount = (socket.isBusy ? BusyLease.socketBytes : BufferFloor.socketBytes) / scale
-        receiveGrowthBytes += byteCount - exchange(&socket.receiveBufferBytes, with: byteCount)
-        core.returnSocketGrowth(byteCount: exchange(&socket.growthBytes, with: 0), into: &effects)
+    private func resizing(_ socket: ModelledSocket) -> ReceiveBudget.Resize {
+        { [self, formerBytes = socket.receiveBuffer.byteCount] wantedBytes in
+            let byteCount = min(wantedBytes, maximumReceiveBytes * scale)
+            receiveGrowthBytes += byteCount / scale - formerBytes / scale
+            return byteCount
+        }
     }
 
     private func write(_ bytes: ByteBuffer, to socket: ModelledSocket) {
@@ -461,6 +472,12 @@ final class ModelledServer {
             measuredTruth.total = measuredTruth.trimmed
             return heap.residentBytes
         }
+
+        // The core takes the sockets' floors for real ones, so only the rest of its room is to scale.
+        let floorBytes = socketCount * BufferFloor.socketBytes
+        receiveBudget.room = ReceiveBudget.Room(
+            thresholds: MemoryThresholds(limit: limitBytes * scale),
+            byteCount: (core.receiveRoom.byteCount + floorBytes) * scale - floorBytes)
 
         // A trim walks the whole heap, and so takes longer than a measurement.
         if remedies.trims { trimDelay = trimDelay ?? 8 * (1 + lag) }

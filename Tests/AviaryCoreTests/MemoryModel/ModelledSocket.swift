@@ -9,9 +9,8 @@ final class ModelledSocket {
     /// The client's requests that the server has not read. The first `inputBytes` are in the kernel.
     var requests = ByteBuffer()
     var inputBytes = 0
-    var receiveBufferBytes: Int
-    /// The part of that which was leased with `leaseSocketGrowth`.
-    var growthBytes = 0
+    /// At the size of a real one.
+    var receiveBuffer: ReceiveBuffer
 
     /// The output in the kernel, and the output that the driver holds.
     var outputBytes = 0
@@ -25,7 +24,7 @@ final class ModelledSocket {
     /// The core's latest instructions, and whether it knows that the socket is unwritable.
     var takesMore = false
     var readLimit = BufferFloor.inputBytes
-    var isBusy = false
+    var leasedReadLimit = BufferFloor.inputBytes
     var isBlocked = false
 
     /// The pages of the TLS buffers that large requests and replies have touched.
@@ -35,9 +34,10 @@ final class ModelledSocket {
     var isMetered = false
     var isClosed = false
 
-    init(_ id: ConnectionID, isEncrypted: Bool, receiveBufferBytes: Int) {
+    init(_ id: ConnectionID, isEncrypted: Bool, roundTripMicroseconds: Int) {
         self.id = id
         self.isEncrypted = isEncrypted
-        self.receiveBufferBytes = receiveBufferBytes
+        receiveBuffer = ReceiveBuffer(
+            byteCount: BufferFloor.socketBytes, roundTripMicroseconds: roundTripMicroseconds)
     }
 }

@@ -6,6 +6,7 @@ import os
 import pathlib
 import select
 import struct
+import subprocess
 import threading
 import time
 
@@ -40,14 +41,34 @@ class DelayLine:
         self.is_open = False
         self.thread.join()
         for _, packet in self.under_way:
-            os.write(self.device, packet)
+            os.write(self.device, self.returned(packet))
         os.close(self.device)
+
+    def returned(self, packet):
+        return packet
 
     def carry(self):
         while self.is_open:
             wait = self.under_way[0][0] - time.monotonic() if self.under_way else POLL_SECONDS
             if wait <= 0:
-                os.write(self.device, self.under_way.popleft()[1])
+                os.write(self.device, self.returned(self.under_way.popleft()[1]))
             elif select.select([self.device], [], [], min(wait, POLL_SECONDS))[0]:
                 self.under_way.append((time.monotonic() + self.seconds, os.read(self.device, MAXIMUM_PACKET_BYTES)))
                 self.packet_count += 1
+
+
+class Mirror(DelayLine):
+    """Gives this machine a second address, at a round trip of twice the delay."""
+
+    address = "198.18.0.2"
+
+    def __enter__(self):
+        super().__enter__()
+        for words in (f"address add 198.18.0.1/24 dev {self.name}", f"link set {self.name} addrgenmode none",
+                      f"link set {self.name} txqueuelen 30000 up"):
+            subprocess.run(["ip", *words.split()], check=True)
+        return self
+
+    def returned(self, packet):
+        """Swapping the addresses keeps the checksums valid."""
+        return packet[:12] + packet[16:20] + packet[12:16] + packet[20:]

@@ -1,6 +1,7 @@
 """A crowd of writers waits for its leases: all are answered, and the server stays within its memory limit."""
 
 import contextlib
+import signal
 import socket
 import threading
 import time
@@ -39,7 +40,7 @@ class Crowd(unittest.TestCase):
         client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 128 << 10)
         return client
 
-    def write_at_once(self, writers, requests):
+    def write_at_once(self, writers, requests, stopped_seconds=0):
         """Returns each writer's errors, or None if it was closed, and the highest share of the limit."""
         start, peak = threading.Barrier(len(writers)), 0
 
@@ -51,6 +52,10 @@ class Crowd(unittest.TestCase):
 
         with ThreadPoolExecutor(len(writers)) as pool:
             results = [pool.submit(write, writer) for writer in writers]
+            if stopped_seconds:
+                self.server.process.send_signal(signal.SIGSTOP)
+                time.sleep(stopped_seconds)
+                self.server.process.send_signal(signal.SIGCONT)
             while not all(result.done() for result in results):
                 # Bytes move from the sockets to the heap meanwhile, and must not count in both.
                 before, queued = bulk.anonymous_bytes(self.server), bulk.socket_bytes(self.port)
@@ -60,8 +65,20 @@ class Crowd(unittest.TestCase):
         return [result.result() for result in results], peak / self.limit
 
     def assert_all_are_answered(self, count, requests):
-        errors, share = self.write_at_once([self.client() for _ in range(count)], requests)
-        self.assertEqual(count, errors.count({0}))
+        self.assert_writers_are_answered([self.client() for _ in range(count)], requests)
+
+    def assert_a_second_wave_is_answered(self, count):
+        """The crowd has written before, a few at a time, so each socket has had its chance to grow."""
+        writers = [self.client() for _ in range(count)]
+        for first in range(0, count, 70):
+            for writer in writers[first : first + 70]:
+                bulk.complete(writer, [set_data("/", bytes(100_000))])
+            time.sleep(1.5)
+        self.assert_writers_are_answered(writers, [set_data("/", bytes(200_000))], stopped_seconds=2)
+
+    def assert_writers_are_answered(self, writers, requests, stopped_seconds=0):
+        errors, share = self.write_at_once(writers, requests, stopped_seconds)
+        self.assertEqual(len(writers), errors.count({0}))
         self.assertLess(share, 0.95)
         self.assertEqual(0, bulk.monitored(self.server, "memory_dropped_connections_total"))
 
@@ -84,6 +101,9 @@ class LargeCrowds(Crowd):
 
     def test_each_writes_one_large_value(self):
         self.assert_all_are_answered(self.count, [set_data("/", bytes(200_000))])
+
+    def test_a_second_wave_closes_nobody(self):
+        self.assert_a_second_wave_is_answered(self.count)
 
     def test_each_pipelines_small_values(self):
         self.assert_all_are_answered(self.count, [set_data("/", bytes(1000))] * 200)
