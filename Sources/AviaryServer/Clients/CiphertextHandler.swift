@@ -12,6 +12,9 @@ final class CiphertextHandler: ChannelDuplexHandler {
     private var records = RecordSplitter()
     private var context: ChannelHandlerContext?
     private var isCorked = false
+    /// Nil unless the socket is metered. It must learn of input before a record is complete, or the
+    /// window would open too late for the rest of that record.
+    var meter: SocketMeter?
 
     init(_ buffers: ReadBuffers) { self.buffers = buffers }
 
@@ -21,6 +24,7 @@ final class CiphertextHandler: ChannelDuplexHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var bytes = unwrapInboundIn(data)
         defer { buffers.recycle(&bytes) }
+        meter?.didRead(bytes.readableBytes)
         while context.channel.isActive, let part = records.next(from: &bytes) {
             context.fireChannelRead(wrapInboundOut(part))
             // NIOSSL empties its buffer only on this event.

@@ -123,6 +123,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             certificate = peer.map { ByteString($0.name) }
             records = FrameSplitter()
             progress.encryption = encryption
+            encryption.socket.meter = meter
             driver.secured(id, certificate: certificate)
         case .failure(let failure):
             let remote = RemoteAddress(context.channel.remoteAddress)
@@ -145,7 +146,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var bytes = unwrapInboundIn(data)
         defer { buffers.recycle(&bytes) }
-        meter?.didRead(bytes.readableBytes)
+        if records == nil { meter?.didRead(bytes.readableBytes) }
         if isClosing { return }
         if state == .new {
             opening.writeBuffer(&bytes)
@@ -511,6 +512,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         state = .listing
         guard let id = id.take() else { return }
         if let meter = meter.take() {
+            progress.encryption?.socket.meter = nil
             do {
                 try context.pipeline.syncOperations.addHandler(meter, position: .first)
             } catch {

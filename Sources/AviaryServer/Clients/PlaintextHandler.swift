@@ -18,7 +18,7 @@ final class PlaintextHandler: ChannelDuplexHandler {
     private static let recordOverheadBytes = 96
     private static let portionsPerSystemCall = 16
 
-    private let socket: CiphertextHandler
+    let socket: CiphertextHandler
     private var writes: Deque<(bytes: ByteBuffer, promise: EventLoopPromise<Void>?)> = []
     /// The output that has yet to be encrypted.
     private(set) var queuedBytes = 0

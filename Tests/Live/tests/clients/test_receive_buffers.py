@@ -7,7 +7,7 @@ import time
 import unittest
 
 import harness
-from harness import bulk, ensembles, preloads
+from harness import bulk, ensembles, options, preloads
 from harness.delay_line import Mirror
 from harness.marks import only_aviary
 from harness.operations import set_data
@@ -44,8 +44,8 @@ class Site(unittest.TestCase):
         # The default of recent kernels.
         pathlib.Path("/proc/sys/net/ipv4/tcp_rmem").write_text(f"4096 131072 {32 << 20}")
 
-    def serve(self, limit_mib, **environment):
-        settings = [f"memoryLimit={limit_mib << 20}", f"maxSessionTimeout={ensembles.KEPT_MILLISECONDS}"]
+    def serve(self, limit_mib, *more, **environment):
+        settings = [*more, f"memoryLimit={limit_mib << 20}", f"maxSessionTimeout={ensembles.KEPT_MILLISECONDS}"]
         self.server = harness.Server([*settings, "clientPortAddress=0.0.0.0"])
         self.addCleanup(self.server.stop)
         self.server.environment = environment
@@ -91,6 +91,17 @@ class OrdinaryClients(Site):
         write([distant], 1_000_000, times=3)
         # That is more than the usual `rmem_max` allows.
         self.assertGreater(window(distant), 500_000)
+
+    def test_a_window_opens_while_the_first_tls_record_arrives(self):
+        port, context = harness.free_port(), options.tls_context()
+        self.serve(256, *(line for line in options.tls_settings(port) if "Address" not in line))
+        far = self.enterContext(Mirror(0.025))
+        context.check_hostname = False
+        client = RawClient((far.address, port), tls=context)
+        self.addCleanup(client.abandon)
+
+        write([client], 16_000)
+        self.assertGreater(window(client), 16_100)
 
 
 class Budget(Site):
