@@ -22,7 +22,7 @@ BENCHMARKS = os.path.join(ROOT, 'Benchmarks')
 # The section with a page of its own, outside docs.
 FEATURES = 'features'
 # The section that needs root, and runs only when it is named.
-SITES = 'sites'
+SITES, SITE_COUNT = 'sites', 40
 RELEASE = os.path.join(ROOT, '.build', 'release', 'aviary')
 
 DESCRIPTION = """\
@@ -77,7 +77,7 @@ def parser():
     p.add_argument('--rows', metavar='NAMES', help='for features: rows, patterns such as get-*, or groups, with commas between')
     p.add_argument('--seed', type=int, default=random.randrange(1_000_000), help='for features: of its inputs; '
                    'for sites: of the first site (default: a fresh one)')
-    p.add_argument('--sites', type=int, default=40, metavar='COUNT', help='for sites: how many (default: %(default)s)')
+    p.add_argument('--sites', type=int, metavar='COUNT', help=f'for sites: how many (default: {SITE_COUNT})')
     p.add_argument('--topology', choices=('single', 'ensemble', 'both'), default='both',
                    help='what needs a server by itself, or several (default: both)')
     p.add_argument('--rounds', type=int, help='of each measurement (default: 5, with --quick 1); memory, start, '
@@ -135,13 +135,11 @@ def parse(arguments=None):
         p.error('the page in docs compares no other builds; with --server, give --out another directory')
     if options.rounds < 1 or options.seconds < 0.1:
         p.error('--rounds takes 1 or more, and --seconds 0.1 or more')
-    if options.sites < 1:
-        p.error('--sites takes 1 or more')
     try:
         options.first_port, options.last_port = map(int, options.ports.split('-'))
     except ValueError:
         p.error(f'--ports takes FIRST-LAST, as in 20000-29999, not {options.ports}')
-    options.site_seeds = range(options.seed, options.seed + options.sites * (SITES in (options.only or '').split(',')))
+    options.site_seeds = site_seeds(options, p)
     options.sites_out = given_out or QUICK
     options.units, options.workloads, options.features = choose(options, p)
     options.program = options.aviary or RELEASE
@@ -155,6 +153,19 @@ def parse(arguments=None):
         p.error('--server takes NAME=COMMAND, aviary or apache')
     options.features_out = given_out or (BENCHMARKS if is_whole_table(options) else QUICK)
     return options
+
+
+def site_seeds(options, p):
+    if SITES not in (options.only or '').split(','):
+        if options.sites is not None:
+            p.error('--sites needs --only sites')
+        return range(0)
+    if options.topology != 'both':
+        p.error('a site draws its own topology; leave out --topology')
+    count = SITE_COUNT if options.sites is None else options.sites
+    if count < 1:
+        p.error('--sites takes 1 or more')
+    return range(options.seed, options.seed + count)
 
 
 def is_whole_table(options):

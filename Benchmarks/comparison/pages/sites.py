@@ -50,14 +50,16 @@ def mean_ratio(document: Document, other: str | None, key: str) -> float | None:
 
 
 def summary(document: Document) -> str:
-    every, apache = sites(document), document["apache"]
+    every, apache, first = sites(document), document["apache"], name(document["servers"][0])
     paragraphs = ["**Measured with `--quick`: these figures say nothing.**"] if document["quick"] else []
+    paragraphs += [] if apache else ["**Apache did not run, so only timeouts and lost connections are judged.**"]
     paragraphs += [
         f"`Scripts/bench --only sites --seed {document['seed']} --sites {len(every)}`. "
         f"{machine.provenance(document)} {machine.describe(document)}",
-        "Each ratio divides the first server's time by this one's, less the round trip. It is a geometric mean.",
+        f"The last columns are {first}'s time as a share of that row's server's, less the round trip, in the geometric "
+        "mean of all groups. *Cores* is the CPU time of the servers and the load at the busiest site.",
         table(
-            ["server", "groups with timeouts", "timeouts", "lost", "most cores", "first burst", "median", "p99"],
+            ["server", "groups with timeouts", "timeouts", "lost", "cores", "first burst", "median", "p99"],
             [totals(document, server) for server in document["servers"]],
         ),
     ]

@@ -28,7 +28,8 @@ def measure(bench: Bench, seeds: range, apache: str | None) -> dict[str, list[go
                 runs.append(servers.run(site, turn=count + 1))
 
             missed = sorted({goal for _, goal in goals.lasting_misses(site, runs, apache)})
-            bench.say(f"sites: {count} of {len(seeds)}, seed {site.seed}: {', '.join(missed) or 'met'}")
+            verdict = ", ".join(missed) or ("met" if apache else "unknown without Apache")
+            bench.say(f"sites: {count} of {len(seeds)}, seed {site.seed}: {verdict}")
     return {str(seed): found[seed] for seed in seeds}
 
 
@@ -54,7 +55,10 @@ class Servers:
             self.deployments.pop(name).close()
         if name not in self.deployments:
             self.deployments[name] = Deployment(self.bench, name, shape)
-            self.deployments[name].start()
+            try:
+                self.deployments[name].start()
+            except OSError as error:
+                raise Failed(f"{name} did not start: {error}") from error
         return self.deployments[name]
 
     def close(self) -> None:
