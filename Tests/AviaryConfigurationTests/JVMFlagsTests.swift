@@ -8,7 +8,7 @@ import Testing
 struct JVMFlagsTests {
     /// `FLAG` stands for a flag that protects the server.
     private func parse(
-        _ script: String, named name: String = "java.env"
+        _ script: String, named name: String = "java.env", toleratesDoubt: Bool = false
     ) throws(ConfigurationError) -> (isProtected: Bool, warnings: [ConfigurationWarning]) {
         let files = [
             "conf/\(name)": script, "conf/more.sh": "MORE=FLAG", "conf/flags": "# A note\nFLAG\n",
@@ -18,7 +18,7 @@ struct JVMFlagsTests {
             return text.replacing(/FLAG(?!S)/, with: Self.flag)
         }
         let flags = try JVMFlags(in: "conf", environment: { ["HEAP": "1g"][$0] }, readFile: read)
-        if let doubt = flags.doubt { throw doubt }
+        if let doubt = flags.doubt, !toleratesDoubt { throw doubt }
         let (configuration, warnings) = try ZooCfg.parse(
             "dataDir=/data\nclientPort=2181", file: "conf/zoo.cfg", flags: flags, readFile: noFiles)
         return (!configuration.security.digestEnabled, warnings.filter { !$0.isNote })
@@ -118,6 +118,32 @@ struct JVMFlagsTests {
     func `an unreadable line that may affect security stops the start`(script: String, line: Int) {
         let error = #expect(throws: ConfigurationError.self) { try parse(script) }
         #expect(error?.description.hasPrefix("conf/java.env:\(line): ") == true)
+    }
+
+    @Test(arguments: [
+        ("JVMFLAGS=\"FLAG $SITE_FLAGS\"", true),
+        ("JVMFLAGS=${PREFIX}FLAG", true),
+        ("JVMFLAGS=FLAG\nif true; then JVMFLAGS=\"$JVMFLAGS $SITE_FLAGS\"; fi", true),
+        (". ${ZOOBINDIR}conf/more.sh\nJVMFLAGS=$MORE", true),
+        (". ${ZOOKEEPER_PREFIX:-conf}/more.sh\nJVMFLAGS=$MORE", true),
+        ("JVMFLAGS=FLAG\nexport \"$(cat flags)\"", true),
+        ("JVMFLAGS=FLAG &", true),
+        ("JVMFLAGS=FLAG\nJVMFLAGS=-Xmx1g | cat", false),
+        (": \"${SERVER_JVMFLAGS:=FLAG}\"", false),
+    ])
+    func `a doubtful line is read on an assumption, and the other flags apply`(
+        script: String, isProtected: Bool
+    ) throws {
+        #expect(throws: ConfigurationError.self) { try parse(script) }
+        #expect(try parse(script, toleratesDoubt: true).isProtected == isProtected)
+    }
+
+    @Test(arguments: [
+        "JVMFLAGS=$(cat flags)", "JVMFLAGS=$UNSET$(cat flags)", "if true; then JVMFLAGS=FLAG; fi",
+        "JVMFLAGS=$UNSET\neval \"$(secrets)\"",
+    ])
+    func `no assumption makes up for a command or a condition`(script: String) {
+        #expect(throws: ConfigurationError.self) { try parse(script, toleratesDoubt: true) }
     }
 
     @Test func `a protection in Debian's JAVA_OPTS applies`() throws {

@@ -17,12 +17,11 @@ package struct JVMFlags {
     private static let launcherVariables: Set = ["ZOOBINDIR", "ZOOBIN", "ZOOKEEPER_PREFIX"]
 
     private(set) var warnings: [ConfigurationWarning] = []
-    /// A line that may hide a security setting. Releases up to 0.4.0 read what they could not resolve
-    /// as empty, and so do these flags. They are fit only for a server that has run with them before.
+    /// The first line that may hide a security setting, and was read on an assumption. With one, the
+    /// flags are fit only for a server that has run with them before.
     package private(set) var doubt: ConfigurationError?
-    /// Settings from files that releases up to 0.4.0 did not read.
+    /// Settings from the files of a second directory.
     private var included: [PropertiesText.Entry] = []
-    private var isStrict = false
     private var environment: (String) -> String?
     /// The variables that the shell files have set, each with the file that set it.
     private var assigned: [String: (value: String, file: String)] = [:]
@@ -38,14 +37,12 @@ package struct JVMFlags {
         }
     ) throws(ConfigurationError) {
         self.environment = environment
-        var strict = self
-        strict.isStrict = true
-        do {
-            try strict.evaluate(directory, readFile)
-            self = strict
-        } catch {
-            try evaluate(directory, readFile)
-            doubt = error
+        if let directory {
+            assigned["ZOOCFGDIR"] = (directory, directory)
+            for name in Self.scripts { try source("\(directory)/\(name)", nesting: 0, readFile) }
+        }
+        for variable in Self.flagVariables {
+            try includeArgumentFiles(of: variable, readFile)
         }
         warnAboutJMX()
     }
@@ -70,18 +67,6 @@ package struct JVMFlags {
         included += other.entries(from: JavaOptions.variables)
         warnings += other.warnings
         doubt = doubt ?? other.doubt
-    }
-
-    private mutating func evaluate(_ directory: String?, _ readFile: TextFileReader)
-        throws(ConfigurationError)
-    {
-        if let directory {
-            assigned["ZOOCFGDIR"] = (directory, directory)
-            for name in Self.scripts { try source("\(directory)/\(name)", nesting: 0, readFile) }
-        }
-        for variable in Self.flagVariables {
-            try includeArgumentFiles(of: variable, readFile)
-        }
     }
 
     /// The flags from the shell files alone, for tools that do not run in the server's environment.
@@ -120,8 +105,7 @@ package struct JVMFlags {
 
     private subscript(name: String) -> String? {
         assigned[name]?.value ?? environment(name)
-            ?? (isStrict && Self.launcherVariables.contains(name)
-                ? String(ShellScript.unknown) : nil)
+            ?? (Self.launcherVariables.contains(name) ? String(ShellScript.takenAsEmpty) : nil)
     }
 
     private mutating func warnAboutJMX() {
@@ -147,8 +131,8 @@ package struct JVMFlags {
     ) throws(ConfigurationError) -> Bool {
         var script: ShellScript
         do {
-            script = ShellScript(try readFile(file)) { [isStrict] in
-                isStrict && !Self.flagVariables.contains($0) ? String(ShellScript.unknown) : ""
+            script = ShellScript(try readFile(file)) {
+                Self.flagVariables.contains($0) ? "" : String(ShellScript.takenAsEmpty)
             }
         } catch {
             if error.isMissing || FileKind(file) == .directory { return false }
@@ -160,10 +144,7 @@ package struct JVMFlags {
                     file: file, line: command.line, reason: "a quote or bracket is not closed")
             }
             if isConditional { command.isConditional = true }
-            if isStrict, command.isInSubshell || command.words.starts(with: ["unset", "-f"]) {
-                command.isConditional = true
-            }
-            if isStrict { try checkSideEffects(of: command, in: file) }
+            try checkSideEffects(of: command, in: file)
             try read(command, in: file, nesting: nesting, readFile)
         }
         return true
@@ -173,24 +154,22 @@ package struct JVMFlags {
     private mutating func checkSideEffects(of command: ShellScript.Command, in file: String)
         throws(ConfigurationError)
     {
-        var uncertain = command
-        uncertain.isConditional = true
-        for word in command.defaults { try assign(word, uncertain, in: file) }
+        for word in command.defaults { try assign(word, .takenAsSkipped, command, in: file) }
         guard let first = command.words.first, !Self.inertCommands.contains(first),
             !["echo", "unset", ".", "source"].contains(first)
         else { return }
         let arguments = command.words.dropFirst()
         // The head of a `for` loop.
         if arguments.first == "in" {
-            return try assign("\(first)=\(ShellScript.unknown)", command, in: file)
+            return try assign("\(first)=\(ShellScript.unknown)", .takenAsSkipped, command, in: file)
         }
         let maySetFlags =
             Self.declarations.contains(first)
-            ? arguments.contains { $0.prefix { $0 != "=" }.contains(ShellScript.unknown) }
-            : first == String(ShellScript.unknown)
+            ? arguments.contains { $0.prefix { $0 != "=" }.contains(where: \.isUncertain) }
+            : first.unresolved == String(ShellScript.unknown)
                 || arguments.contains(where: Self.flagVariables.contains)
                 || arguments.dropLast().contains { [".", "source", "eval", "export"].contains($0) }
-        if maySetFlags { throw Self.refusal("this line", file, command) }
+        if maySetFlags { noteDoubt("this line", file, command) }
     }
 
     private mutating func read(
@@ -200,32 +179,37 @@ package struct JVMFlags {
         let arguments = command.words.dropFirst()
         // A `-D` flag as a separate word usually means missing quotes, as in
         // `JVMFLAGS=-Xmx1g -Dname=value`.
-        let strays = arguments.filter { $0.hasPrefix("-D") }
-        if first != "echo", let flag = strays.compactMap(JavaOptions.securityConcern).first {
-            throw Self.refusal(flag, file, command)
+        for stray in arguments where first != "echo" && stray.hasPrefix("-D") {
+            if let flag = stray.resolved.flatMap(JavaOptions.securityConcern) {
+                throw Self.refusal(flag, file, command)
+            }
+            if let flag = JavaOptions.securityConcern(of: stray.unresolved) {
+                noteDoubt(flag, file, command)
+            }
         }
+
+        let effect = Effect(of: command)
         switch first {
         case ".", "source":
-            guard let path = arguments.first, !path.contains(ShellScript.unknown),
-                nesting < Self.maximumNesting
+            guard let word = arguments.first, case let path = word.resolved ?? "",
+                !path.contains(ShellScript.unknown), nesting < Self.maximumNesting
             else { throw Self.refusal("the sourced file", file, command) }
+            if path != word { noteDoubt("the sourced file", file, command) }
             let exists = try source(
                 path, nesting: nesting + 1, isConditional: command.isConditional, readFile)
             let isResolved =
                 (path.hasPrefix("/") || path.hasPrefix(Files.directory(of: file) + "/"))
                 && !path.contains { "*?[".contains($0) }
-            if isStrict, !exists, !isResolved {
-                throw Self.refusal("the sourced file", file, command)
-            }
+            if !exists, !isResolved { noteDoubt("the sourced file", file, command) }
             if !exists, !command.isConditional {
                 warn(path, "does not exist, and is skipped", file, command)
             }
         case "eval", "read": throw Self.refusal(first, file, command)
-        case "unset": for name in arguments { try assign("\(name)=", command, in: file) }
+        case "unset": for name in arguments { try assign("\(name)=", effect, command, in: file) }
         case _ where Self.declarations.contains(first):
-            for word in arguments { try assign(word, command, in: file) }
+            for word in arguments { try assign(word, effect, command, in: file) }
         case _ where command.words.allSatisfy({ Self.assignment(in: $0) != nil }):
-            for word in command.words { try assign(word, command, in: file) }
+            for word in command.words { try assign(word, effect, command, in: file) }
         default:
             warn("this line", "is skipped: Aviary runs no commands", file, command)
         }
@@ -240,37 +224,51 @@ package struct JVMFlags {
     }
 
     private mutating func assign(
-        _ word: String, _ command: ShellScript.Command, in file: String
+        _ word: String, _ effect: Effect, _ command: ShellScript.Command, in file: String
     ) throws(ConfigurationError) {
         guard let (name, appends, given) = Self.assignment(in: word) else { return }
         let old = self[name] ?? ""
-        var value = appends ? old + given : given
-        if command.isConditional { value = Self.either(old, value) }
-        if Self.flagVariables.contains(name) {
-            let words = JavaOptions.words(of: value)
-            let unknown = words.filter { $0.contains(ShellScript.unknown) }
-            if let concern = unknown.lazy.compactMap(JavaOptions.securityConcern).first {
-                throw Self.refusal("\(concern) in \(name)", file, command)
-            }
-            if !unknown.isEmpty {
-                warn(
-                    name, "has flags that only a shell can evaluate; they are skipped", file,
-                    command)
-                value = JavaOptions.text(of: words.filter { !$0.contains(ShellScript.unknown) })
+        let value = effect.value(from: old, to: appends ? old + given : given)
+        assigned[name] = (value, file)
+        guard Self.flagVariables.contains(name), value.contains(where: \.isUncertain) else {
+            return
+        }
+
+        let flags = JavaOptions.words(of: value)
+        var kept: [String] = []
+        for flag in flags {
+            if !flag.contains(where: \.isUncertain) {
+                kept.append(flag)
+            } else if let concern = JavaOptions.securityConcern(of: flag.unresolved) {
+                kept += try assume(flag, "\(concern) in \(name)", file, command)
             }
         }
-        assigned[name] = (value, file)
+        if kept.count < flags.count {
+            warn(name, "has flags that only a shell can evaluate; they are skipped", file, command)
+        }
+        assigned[name] = (JavaOptions.text(of: kept), file)
     }
 
-    /// Merges the words of two possible values. Words that occur in only one value are marked as
-    /// unknown.
-    private static func either(_ one: String, _ other: String) -> String {
-        let (first, second) = (JavaOptions.words(of: one), JavaOptions.words(of: other))
-        let (inFirst, inSecond) = (Set(first), Set(second))
-        let differing =
-            first.filter { !inSecond.contains($0) } + second.filter { !inFirst.contains($0) }
-        return JavaOptions.text(
-            of: first.filter(inSecond.contains) + differing.map { $0 + [ShellScript.unknown] })
+    /// What remains of an uncertain flag that may be a security setting.
+    ///
+    /// - Throws: if no assumption makes it known.
+    private mutating func assume(
+        _ flag: String, _ subject: String, _ file: String, _ command: ShellScript.Command
+    ) throws(ConfigurationError) -> [String] {
+        let resolved = flag.resolved ?? ""
+        let isKnown = !resolved.contains(ShellScript.unknown)
+        guard isKnown || JavaOptions.securityConcern(of: resolved) == nil else {
+            throw Self.refusal(subject, file, command)
+        }
+
+        noteDoubt(subject, file, command)
+        return isKnown && !resolved.isEmpty ? [resolved] : []
+    }
+
+    private mutating func noteDoubt(
+        _ subject: String, _ file: String, _ command: ShellScript.Command
+    ) {
+        doubt = doubt ?? Self.refusal(subject, file, command)
     }
 
     private static func refusal(
@@ -315,5 +313,37 @@ package struct JVMFlags {
             lastFile = file
         }
         if let lastFile { assigned[variable] = (JavaOptions.text(of: words), lastFile) }
+    }
+}
+
+/// Whether an assignment takes effect.
+private enum Effect {
+    case certain, unknown, takenAsDone, takenAsSkipped
+
+    init(of command: ShellScript.Command) {
+        let mayNotLast = command.isInSubshell || command.words.starts(with: ["unset", "-f"])
+        self = command.isConditional ? .unknown : mayNotLast ? .takenAsDone : .certain
+    }
+
+    /// The variable's value afterwards. Words that only one of the two values has are marked as uncertain.
+    func value(from old: String, to new: String) -> String {
+        let marks: (old: Character, new: Character)
+        switch self {
+        case .certain: return new
+        case .unknown: marks = (ShellScript.unknown, ShellScript.unknown)
+        case .takenAsDone: marks = (ShellScript.takenAsAbsent, ShellScript.takenAsEmpty)
+        case .takenAsSkipped: marks = (ShellScript.takenAsEmpty, ShellScript.takenAsAbsent)
+        }
+
+        // A word that is taken as empty stays so, whether or not it is assigned.
+        func marked(_ word: String, _ mark: Character) -> String {
+            word.resolved?.isEmpty == true ? word : word + [mark]
+        }
+        let (before, after) = (JavaOptions.words(of: old), JavaOptions.words(of: new))
+        let (inBefore, inAfter) = (Set(before), Set(after))
+        return JavaOptions.text(
+            of: before.filter(inAfter.contains)
+                + before.filter { !inAfter.contains($0) }.map { marked($0, marks.old) }
+                + after.filter { !inBefore.contains($0) }.map { marked($0, marks.new) })
     }
 }

@@ -17,6 +17,10 @@ struct ShellScript {
 
     /// Stands for text that only a shell could compute, such as the output of `$(hostname)`.
     static let unknown: Character = "\0"
+    /// Stands for text that the server's launcher may have supplied, and that is taken as empty.
+    static let takenAsEmpty: Character = "\u{1}"
+    /// Marks a word that a shell may have assigned, and that is taken as absent.
+    static let takenAsAbsent: Character = "\u{2}"
 
     private var rest: Substring
     private var line = 1
@@ -151,9 +155,14 @@ struct ShellScript {
         guard let sign = operation.popFirst(), "-+".contains(sign), !operation.contains("${"),
             value?.first != Self.unknown
         else { return unknown }
+        // Whether such a variable is set decides the result, so the result is uncertain too.
+        let isAssumed = value?.first == Self.takenAsEmpty
+        if isAssumed { value = value?.resolved.flatMap { $0.isEmpty ? nil : $0 } }
+
         var operand = ShellScript(String(operation), valueOfUnset: valueOfUnset)
         let other = operand.text(until: { _ in false }, isQuoted: false, variable)
-        return sign == "-" ? value ?? other : value == nil ? "" : other
+        let result = sign == "-" ? value ?? other : value == nil ? "" : other
+        return isAssumed ? [Self.takenAsEmpty] + result : result
     }
 
     /// The text between the next character and its matching bracket.
@@ -186,6 +195,20 @@ struct ShellScript {
     }
 }
 
+extension String {
+    /// This word of a `ShellScript` as it is taken; nil if it is taken as absent.
+    var resolved: String? {
+        contains(ShellScript.takenAsAbsent) ? nil : filter { $0 != ShellScript.takenAsEmpty }
+    }
+
+    /// This word of a `ShellScript` without any assumption.
+    var unresolved: String { String(map { $0.isUncertain ? ShellScript.unknown : $0 }) }
+}
+
 extension Character {
+    var isUncertain: Bool {
+        [ShellScript.unknown, ShellScript.takenAsEmpty, ShellScript.takenAsAbsent].contains(self)
+    }
+
     var isInShellName: Bool { isASCII && (isLetter || isNumber || self == "_") }
 }

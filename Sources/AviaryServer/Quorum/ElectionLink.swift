@@ -153,7 +153,7 @@ final class ElectionLink: ChannelInboundHandler {
             switch frame {
             case .vote(let vote): votes.append(.quorum(.vote(vote, from: server)))
             // The link stays open, because the member would reconnect for each vote.
-            case .unreadable(.outdatedMember): links.outdated.report(server)
+            case .unreadable(.outdatedMember): links.logger.refuseOutdated(server)
             case .unreadable(let error):
                 links.logger.debug(
                     "malformed vote",

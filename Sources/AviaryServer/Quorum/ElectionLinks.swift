@@ -36,7 +36,6 @@ final class ElectionLinks {
 
     let events: LinkEvents
     let logger: Logger
-    let outdated: OutdatedMemberLog
     var members: [ServerID: PeerAddress]
     /// Supplies the replies to status requests.
     var words: FourLetterWords?
@@ -54,7 +53,7 @@ final class ElectionLinks {
     init(
         own: ServerID, members: [ServerID: PeerAddress], _ settings: PeerLinkSettings,
         _ security: MemberSecurity, on loop: any EventLoop, events: LinkEvents,
-        outdated: OutdatedMemberLog, logger: Logger
+        logger: Logger
     ) {
         self.own = own
         self.security = security
@@ -62,7 +61,6 @@ final class ElectionLinks {
         self.settings = settings
         self.loop = loop
         self.events = events
-        self.outdated = outdated
         self.logger = logger
     }
 

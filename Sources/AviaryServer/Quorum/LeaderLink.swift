@@ -105,7 +105,7 @@ final class LeaderLink: ChannelDuplexHandler {
         links.events.deliver(events)
         guard let failure else { return }
         guard case WireError.outdatedMember = failure else { return fail(packetText(of: failure)) }
-        links.outdated.report(server)
+        links.logger.refuseOutdated(server)
         end(plainText(of: failure))
         writer.close(resets: true)
     }

@@ -15,7 +15,6 @@ final class LeaderLinks {
 
     let events: LinkEvents
     let logger: Logger
-    let outdated: OutdatedMemberLog
     var members: [ServerID: PeerAddress]
     /// The size in bytes of the transactions that this server has not yet synced to disk.
     var unsyncedBytes: () -> Int = { 0 }
@@ -30,14 +29,13 @@ final class LeaderLinks {
     init(
         members: [ServerID: PeerAddress], _ settings: PeerLinkSettings,
         _ security: MemberSecurity, on loop: any EventLoop, events: LinkEvents,
-        outdated: OutdatedMemberLog, logger: Logger
+        logger: Logger
     ) {
         self.members = members
         self.security = security
         self.settings = settings
         self.loop = loop
         self.events = events
-        self.outdated = outdated
         self.logger = logger
     }
 

@@ -190,7 +190,7 @@ final class LearnerLink: ChannelInboundHandler {
         }
         links.events.deliver(events)
         if case .outdatedMember(let claimed?) = failure {
-            links.outdated.report(ServerID(claimed))
+            links.logger.refuseOutdated(ServerID(claimed))
             end()
             writer.close()
         } else if let failure {

@@ -21,7 +21,6 @@ final class LearnerLinks {
 
     let events: LinkEvents
     let logger: Logger
-    let outdated: OutdatedMemberLog
     private let settings: PeerLinkSettings
     private var welcome = Welcome.parking
     /// Whether this server is connected or connecting to a leader. If so, it accepts no learners
@@ -42,12 +41,10 @@ final class LearnerLinks {
     var queues: LearnerQueues?
 
     init(
-        _ settings: PeerLinkSettings, events: LinkEvents, outdated: OutdatedMemberLog,
-        logger: Logger
+        _ settings: PeerLinkSettings, events: LinkEvents, logger: Logger
     ) {
         self.settings = settings
         self.events = events
-        self.outdated = outdated
         self.logger = logger
     }
 

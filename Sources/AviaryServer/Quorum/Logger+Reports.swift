@@ -4,6 +4,13 @@ import Zab
 
 /// Logs the quorum peer's reports, each with the server concerned, the cause and the remedy.
 extension Logger {
+    /// Names a member whose messages fail with `WireError.outdatedMember`.
+    func refuseOutdated(_ server: ServerID) {
+        error(
+            "refusing a member that runs an outdated release of Aviary; roll to 1.1.0 first",
+            metadata: ["peer": "\(server)"])
+    }
+
     /// - Parameter dataArguments: this server's data directories as command-line arguments, for the
     ///   commands that the messages suggest.
     func log(_ report: QuorumPeer.Report, dataArguments: String) {

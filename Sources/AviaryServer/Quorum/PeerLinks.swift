@@ -87,14 +87,13 @@ final class PeerLinks {
         let byID = Self.byID(members)
         let events = LinkEvents(loop: loop, receive: deliver)
         self.events = events
-        let outdated = OutdatedMemberLog(logger)
         let security = MemberSecurity(own: own, tls, sasl, members: byID, on: loop, logger: logger)
         let election = ElectionLinks(
             own: own, members: byID, settings, security, on: loop, events: events,
-            outdated: outdated, logger: logger)
-        let learners = LearnerLinks(settings, events: events, outdated: outdated, logger: logger)
+            logger: logger)
+        let learners = LearnerLinks(settings, events: events, logger: logger)
         leader = LeaderLinks(
-            members: byID, settings, security, on: loop, events: events, outdated: outdated,
+            members: byID, settings, security, on: loop, events: events,
             logger: logger)
         self.security = security
         self.election = election

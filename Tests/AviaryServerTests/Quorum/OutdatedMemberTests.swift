@@ -79,7 +79,7 @@ struct OutdatedMemberTests {
         #expect(summary?.leaderVoters == [])
     }
 
-    @Test func `outdated votes are dropped, and each sender is logged once`() async throws {
+    @Test func `outdated votes are dropped and logged`() async throws {
         let peer = try await LinkPeer(1)
         try await withPeers(peer) {
             for server in [8, 9] as [Int64] {
@@ -92,7 +92,7 @@ struct OutdatedMemberTests {
                 try await peer.wait(for: "vote 2 from \(server)")
             }
             #expect(peer.heard == ["vote 2 from 8", "vote 2 from 9"])
-            #expect(peer.logs.count(.error, Self.refusal) == 2)
+            #expect(peer.logs.count(.error, Self.refusal) == 2 * Self.outdatedLengths.count)
         }
     }
 
@@ -109,7 +109,7 @@ struct OutdatedMemberTests {
             }
             try await leader.wait(for: "learner lost 3")
             #expect(!leader.heard.contains { $0.contains("says") })
-            #expect(leader.logs.count(.error, Self.refusal) == 1)
+            #expect(leader.logs.count(.error, Self.refusal) == Self.outdatedLengths.count)
 
             let current = try RawLink(connectingTo: leader.quorumPort)
             current.send(introduction(kind))
@@ -134,7 +134,7 @@ struct OutdatedMemberTests {
                 try await learner.wait(for: "leader lost \(length)")
             }
             #expect(!learner.heard.contains { $0.contains("orders") })
-            #expect(learner.logs.count(.error, Self.refusal) == 1)
+            #expect(learner.logs.count(.error, Self.refusal) == Self.outdatedLengths.count)
 
             try await learner.order(.connect(to: ServerID(2), LinkID(100)))
             let current = try port.next()
