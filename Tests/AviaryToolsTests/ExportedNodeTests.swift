@@ -28,7 +28,7 @@ struct ExportedNodeTests {
     }
 
     @Test func `an identity may contain commas`() throws {
-        let acl = try node(#"{"path":"/","acl":[["r","x509","CN=app,O=orders"]]}"#).acl
+        let acl = try node(#"{"path":"/","data":"","acl":[["r","x509","CN=app,O=orders"]]}"#).acl
         #expect(acl == [ACL(.read, "x509", "CN=app,O=orders")])
     }
 
@@ -37,7 +37,8 @@ struct ExportedNodeTests {
         (#"{"path":"/","data":1}"#, "neither text"),
         (#"{"path":"/","acl":null}"#, "not a list"),
         (#"{"path":"/","acl":[["r","world"]]}"#, "not a list"),
-        (#"{"path":"/","kind":"ttl"}"#, "is missing"),
+        (#"{"path":"/","data":"","kind":"ttl"}"#, #""ttlMilliseconds" is missing"#),
+        (#"{"path":"/","value":"a"}"#, #""data" is missing"#),
         (#"{"path":"/","kind":"x"}"#, "must be one of"),
         (#"{"path":"/","data":"a","base64":"Yg=="}"#, "not the same"),
         (#"{"path":"/","x":"# + String(repeating: "[", count: 100_000), "not an object"),

@@ -52,16 +52,18 @@ struct SubtreeRestore: Sendable {
         let liveACL: [ACL]
         /// The live node differs only in that it was created with another ACL than the default.
         let looksInherited: Bool
+        fileprivate let hasSameData: Bool
 
         fileprivate init(
             node: Node, action: Action, live: Stat?, liveACL: [ACL] = [],
-            looksInherited: Bool = false
+            looksInherited: Bool = false, hasSameData: Bool = false
         ) {
             self.node = node
             self.action = action
             self.live = live
             self.liveACL = liveACL
             self.looksInherited = looksInherited
+            self.hasSameData = hasSameData
         }
 
         /// Nil unless the node exists, and will have a lower version than it had.
@@ -166,6 +168,35 @@ struct SubtreeRestore: Sendable {
         return changes
     }
 
+    /// Gives each node that `ClosedNodes` protects its live ACL in place of the backup's, both in these
+    /// changes and for later plans.
+    ///
+    /// - Returns: a note on each such node that would have been overwritten.
+    mutating func keepClosedNodes(among changes: inout [Change], _ zk: ZooKeeper) async -> [String]
+    {
+        let isAtStake = { (change: Change) in
+            change.live != nil && ClosedNodes.isAtStake(change.liveACL, replacedBy: change.node.acl)
+        }
+        guard changes.contains(where: isAtStake) else { return [] }
+        let closed = await ClosedNodes(zk)
+
+        var kept: [Path: Node] = [:]
+        var notes: [String] = []
+        changes = changes.compactMap { change in
+            let (old, acl) = (change.node, change.liveACL)
+            guard isAtStake(change), closed.keepsACL(acl, of: old.path, insteadOf: old.acl) else {
+                return change
+            }
+            if change.action == .overwrite { notes.append(closed.note(on: old.path)) }
+            let node = Node(path: old.path, data: old.data, acl: acl, stat: old.stat)
+            kept[old.path] = node
+            return change.hasSameData
+                ? nil : Change(node: node, action: change.action, live: change.live, liveACL: acl)
+        }
+        nodes = nodes.map { kept[$0.path] ?? $0 }
+        return notes
+    }
+
     /// Nil if the live node is the same.
     private func change(to node: Node, from live: NodeData, _ acl: NodeACL, mayOverwrite: Bool)
         -> Change?
@@ -183,7 +214,8 @@ struct SubtreeRestore: Sendable {
         return Change(
             node: node, action: mayOverwrite && !isEphemeral ? .overwrite : .keep, live: stat,
             liveACL: acl.acl,
-            looksInherited: hasSameData && node.acl == ACL.openToAll && stat.aversion == 0)
+            looksInherited: hasSameData && node.acl == ACL.openToAll && stat.aversion == 0,
+            hasSameData: hasSameData)
     }
 
     /// Plans how to advance the live sequence counters that will still be lower than the backup's

@@ -149,7 +149,8 @@ package struct SubtreeWriter {
     /// Waits for the requests in flight.
     ///
     /// A refused multi has changed nothing, and is sent again in halves. That writes the nodes before the refused one, and gets past any
-    /// limit that only the multi as a whole exceeds.
+    /// limit that only the multi as a whole exceeds. Only the first failure says anything: a request behind it may have been refused for
+    /// lack of its parent, and so is sent again.
     private mutating func settle() async {
         var failed: [(writes: [Write], error: ClientError)] = []
         while !window.isEmpty {
@@ -164,8 +165,10 @@ package struct SubtreeWriter {
         }
         nodesInFlight = 0
 
-        for (writes, error) in failed where failure == nil {
-            if writes.count == 1 {
+        for (index, (writes, error)) in failed.enumerated() where failure == nil {
+            if index > 0, error.refusal != nil {
+                await write(writes)
+            } else if writes.count == 1 {
                 failure = ClientError(
                     error.code, error.outcome, operation: error.operation, path: writes[0].path,
                     failedOperation: error.failedOperation, detail: error.detail)

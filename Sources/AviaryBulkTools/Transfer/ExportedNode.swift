@@ -142,6 +142,25 @@ private struct Members: Decodable {
             acl = try Self.acl((try? all.decode(ExportedACL.self, forKey: "acl"))?.entries ?? [])
         }
         hasOldKeys = !keys.contains("base64") && keys.contains("kind") && keys.contains("acl")
+
+        // A missing value would be written as null, which erases that of an existing node.
+        guard keys.contains("data") || keys.contains("base64") else {
+            throw Problem("\"data\" is missing; write the node's value there, or null for none")
+        }
+        try Self.checkIsComplete(all)
+    }
+
+    /// The console counts what its export lacks. Ephemeral nodes are in no export, and a missing password
+    /// hash shows in its own line.
+    private static func checkIsComplete(_ all: KeyedDecodingContainer<Key>) throws(Problem) {
+        guard all.contains("omitted"),
+            let omitted = try? all.nestedContainer(keyedBy: Key.self, forKey: "omitted"),
+            omitted.contains("unreadable"),
+            (try? omitted.decode(Int.self, forKey: "unreadable")) != 0
+        else { return }
+        throw Problem(
+            "this export lacks nodes that its login could not read; export again with one that can, "
+                + "or remove \"omitted\" from this line to import the rest")
     }
 
     /// Rejects known keys in other capitals, with spaces, or in the plural. Unknown keys are ignored, but ignoring

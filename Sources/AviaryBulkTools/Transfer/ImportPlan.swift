@@ -37,7 +37,7 @@ package struct ImportPlan {
         let attributes: WriteDryRun.Attributes
         /// Whether the ACL replaces an existing node's. Not for the root, nor for a line without one, whose
         /// default would open the node.
-        let replacesACL: Bool
+        var replacesACL: Bool
         /// Nil if the data is null, or is not kept in memory.
         let data: [UInt8]?
         let dataByteCount: Int
@@ -99,6 +99,7 @@ package struct ImportPlan {
             if !options.skipsCounters {
                 counters = try await wanted.plan(afterCreating: created, client)
             }
+            await keepClosedNodes()
             oldACLs = try await dryRun.run(counters: counters, client)
         } catch {
             throw failure(error)
@@ -226,6 +227,31 @@ package struct ImportPlan {
         guard let repeated else { return }
         throw refusal(
             at: entries[repeated], "\(entries[repeated].target.shown) is in the file twice")
+    }
+
+    /// See `ClosedNodes`.
+    private mutating func keepClosedNodes() async {
+        var atStake: [(index: Int, live: [ACL])] = []
+        await client.forEach(
+            entries.indices.filter { entries[$0].exists && entries[$0].newACL == ACL.openToAll },
+            request: { Request.getACL(entries[$0].target) },
+            receive: { index, outcome in
+                // The dry run reports a node whose ACL cannot be read.
+                guard case .success(let node) = outcome,
+                    ClosedNodes.isAtStake(node.acl, replacedBy: ACL.openToAll)
+                else { return }
+                atStake.append((index, node.acl))
+            })
+        if atStake.isEmpty { return }
+
+        let closed = await ClosedNodes(client)
+        for (index, live) in atStake {
+            let target = entries[index].target
+            let absolute = Path((client.chroot?.bytes ?? []) + target.bytes)
+            guard closed.keepsACL(live, of: absolute, insteadOf: ACL.openToAll) else { continue }
+            entries[index].replacesACL = false
+            notes.append(closed.note(on: target))
+        }
     }
 
     private var dryRun: WriteDryRun {

@@ -20,18 +20,20 @@ extension Command {
         } catch {
             throw ShellError(error)
         }
-        if export.maskedCount > 0 {
-            shell.console.error(
-                "warning: the export lacks the password hashes of \(Words.count(export.maskedCount, "ACL")), "
-                    + "so 'import' will refuse it; log in as a user with the ADMIN permission")
+
+        if let file = invocation.argument(1) {
+            try WholeFile.write(export.bytes, to: file)
+            shell.console.error("Exported \(Words.count(export.nodeCount, "node")) to \(file)")
+        } else {
+            shell.console.output.write(export.bytes)
         }
 
-        guard let file = invocation.argument(1) else {
-            shell.console.output.write(export.bytes)
-            return
+        // The export can still be read, but a job must not take it for a backup.
+        if export.maskedCount > 0 {
+            throw ShellError(
+                "The export lacks the password hashes of \(Words.count(export.maskedCount, "ACL")), "
+                    + "so 'import' will refuse it; log in as a user with the ADMIN permission")
         }
-        try WholeFile.write(export.bytes, to: file)
-        shell.console.error("Exported \(Words.count(export.nodeCount, "node")) to \(file)")
     }
 
     private static let importTree = Command(

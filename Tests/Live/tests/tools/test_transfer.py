@@ -65,18 +65,86 @@ class ACLs(TransferCase):
         self.assertEqual([['cdrwa', 'world', 'anyone'], ['', 'ip', '::1'], ['r', 'digest', 'x:hash']],
                          json.loads(self.shell('export', self.path + '/a').stdout)['acl'])
 
-    def test_an_export_without_password_hashes_warns_and_cannot_lock_the_owner_out(self):
+    def test_an_export_without_password_hashes_fails_and_cannot_lock_the_owner_out(self):
         owner = ('--auth', 'digest:app:secret')
         self.shell(*owner, 'create', self.path, 'value', 'auth::cdrwa,world:anyone:r')
 
-        self.assertIn('lacks the password hashes of 1 ACL', self.shell('export', self.path, self.file).stderr)
+        self.assertIn('lacks the password hashes of 1 ACL', self.shell('export', self.path, self.file, code=1).stderr)
         for words in (('import', self.path + '-copy'), ('import', '--overwrite', self.path)):
             self.assertRegex(self.shell(*owner, *words, self.file, code=1).stderr, 'line 1.*digest:app:x')
 
-        self.assertNotIn('warning', self.shell(*owner, 'export', self.path, self.file).stderr)
+        self.assertNotIn('lacks', self.shell(*owner, 'export', self.path, self.file).stderr)
         self.shell('import', self.path + '-copy', self.file)
         for path in (self.path, self.path + '-copy'):
             self.shell(*owner, 'set', path, 'written')
+
+
+class Values(TransferCase):
+
+    def write(self, *lines):
+        self.file.write_text(''.join(json.dumps(line) + '\n' for line in lines))
+
+    def value(self, path):
+        return self.client.call(rawclient.GET_DATA, rawclient.watch_record(path)).body.buffer()
+
+    def test_only_an_explicit_null_erases_a_value(self):
+        self.client.create(self.path, b'kept')
+        for keys in ({}, {'value': 'new'}, {'acl': [['cdrwa', 'world', 'anyone']]}):
+            self.write({'path': '/first', 'data': ''}, {'path': '/', **keys})
+            self.assertIn('line 2: "data" is missing',
+                          self.shell('import', '--overwrite', self.path, self.file, code=1).stderr)
+            self.assertEqual(b'kept', self.value(self.path))
+            self.shell('stat', f'{self.path}/first', code=1)
+
+        for keys, value in (({'data': 'new', 'note': 'x'}, b'new'), ({'base64': 'AA=='}, b'\0'), ({'data': None}, None)):
+            self.write({'path': '/', **keys})
+            self.shell('import', '--overwrite', self.path, self.file)
+            self.assertEqual(value, self.value(self.path))
+
+    def test_an_export_that_lacks_unreadable_nodes_is_refused(self):
+        self.write({'path': '/', 'data': '', 'omitted': {'unreadable': 1, 'ephemeral': 2}})
+        self.assertIn('remove "omitted"', self.shell('import', self.path, self.file, code=1).stderr)
+        self.write({'path': '/', 'data': '', 'omitted': {'ephemeral': 2}})
+        self.shell('import', self.path, self.file)
+
+
+class Inheritance(TransferCase):
+    settings = (harness.SUPER_DIGEST, 'acl.inherit=/private,/long')
+    OWNER = ('--auth', 'digest:app:secret')
+    SUPER = ('--auth', f'digest:{harness.SUPER_USER}')
+
+    def tool(self, *words):
+        return subprocess.run([SHELL[0], *map(str, words)], text=True, capture_output=True, check=True)
+
+    def test_overwriting_reopens_only_nodes_that_inherit_nothing(self):
+        backup = self.server.directory / 'backup'
+        for top in ('/private', '/plain'):
+            for path in (top, f'{top}/password'):
+                self.client.create(path, b'old')
+        self.shell('export', '/private', self.file)
+        self.tool('backup', self.server.configuration, backup)
+
+        def by_restore(top):
+            return self.tool('data', 'restore-subtree', backup, top, '--overwrite', '--server', self.server.hosts,
+                             *self.SUPER)
+
+        def by_import(top):
+            return self.shell(*self.OWNER, 'import', '--overwrite', '/', self.file, chroot=top)
+
+        for undo in (by_restore, by_import):
+            for top, status, note in (('/private', 1, 'keeps its ACL'), ('/plain', 0, 'is opened')):
+                self.shell(*self.OWNER, 'setAcl', '-R', top, 'auth::cdrwa')
+                self.shell(*self.OWNER, 'set', f'{top}/password', 'new')
+                self.assertIn(f'/password {note}', undo(top).stderr)
+                self.assertEqual('old\n', self.shell(*self.OWNER, 'get', f'{top}/password').stdout)
+                self.shell('get', f'{top}/password', code=status)
+
+    def test_a_node_behind_a_multi_that_is_too_long_waits_for_its_parent(self):
+        self.client.create('/long', acl=rawclient.ANYONE + [(1, 'ip', f'10.0.{n}.0/24') for n in range(150)])
+        lines = [{'path': '/', 'data': ''}, *({'path': f'/n{n}', 'data': 'x'} for n in range(800)),
+                 {'path': '/n799/large', 'data': 'x' * 950_000}]
+        self.file.write_text(''.join(json.dumps(line) + '\n' for line in lines))
+        self.assertIn('Created 802 nodes', self.shell('import', '/long/app', self.file).stdout)
 
 
 class Counts(TransferCase):
@@ -242,7 +310,7 @@ class Counts(TransferCase):
         self.shell('import', '--skip-counters', self.path, self.file)
 
     def test_a_node_with_the_name_of_the_temporary_one_stays(self):
-        self.file.write_text('{"path":"/","createdChildren":7}\n{"path":"/~","data":"mine"}\n')
+        self.file.write_text('{"path":"/","data":null,"createdChildren":7}\n{"path":"/~","data":"mine"}\n')
         self.shell('import', self.path, self.file)
         self.assertEqual(('mine\n', 7), (self.shell('get', f'{self.path}/~').stdout, self.add(self.path)))
 
@@ -252,7 +320,8 @@ class Sizes(TransferCase):
     def test_the_largest_request_is_imported_and_a_byte_more_changes_nothing(self):
         empty = len(self.client.encode(rawclient.CREATE, rawclient.create_record(f'{self.path}/b', b''))) - 4
         for excess in (1, 0):
-            lines = ({'path': '/'}, {'path': '/b', 'data': 'x' * (LARGEST_REQUEST - empty + excess)})
+            lines = ({'path': '/', 'data': None},
+                     {'path': '/b', 'data': 'x' * (LARGEST_REQUEST - empty + excess)})
             self.file.write_text(''.join(json.dumps(line) + '\n' for line in lines))
             for options in (['--dry-run'], []):
                 run = self.shell('import', *options, self.path, self.file, code=excess)
@@ -292,7 +361,7 @@ class LowLimit(TransferCase):
     settings = ('jute.maxbuffer=4000',)
 
     def test_a_counter_is_advanced_in_requests_that_the_server_accepts(self):
-        self.file.write_text('{"path":"/","createdChildren":1500}\n')
+        self.file.write_text('{"path":"/","data":null,"createdChildren":1500}\n')
         self.shell('import', self.path, self.file)
         self.assertEqual(1500, self.add(self.path))
 
