@@ -3,9 +3,6 @@ import AviarySystem
 
 /// The check for a lost log, which the server and the offline tools share.
 extension NewestLog {
-    /// Releases up to 1.1.0 recorded only the directory of the log, and only if it was a separate one.
-    package static let formerFileName = "separate-log"
-
     /// Checks that a standalone server's newest log exists. Neither directory needs to.
     ///
     /// - Throws: `missing` if the log is lost.
@@ -22,8 +19,11 @@ extension NewestLog {
 
         let remedy =
             try SnapshotFile.all(in: PosixFiles(reading: snapshots)).isEmpty
-            ? "aviary data repair has no snapshot to keep: run aviary data set-aside, and restore a backup"
-            : "restore a backup, or give up its writes with aviary data repair"
+            ? "aviary data repair has no snapshot to keep: run aviary data set-aside, and then restore a "
+                + "backup or start with an empty tree"
+            : "give up its writes with aviary data repair, or run aviary data set-aside and aviary restore. "
+                + "If you have put older files here on purpose, aviary data repair keeps them, and ends "
+                + "their sessions"
         throw StorageError(
             .missing,
             "\(finding); check that dataLogDir is right and its disk is mounted. If the log is lost, \(remedy)"
@@ -32,8 +32,8 @@ extension NewestLog {
 
     private static func finding(snapshots: String, logs: String) -> String? {
         // A record is void once a member has used the data, since a leader may replace its logs.
-        let names = Files.names(in: snapshots) ?? []
-        guard StandaloneInterlude.isStandalone(names) else { return nil }
+        let kind = try? DirectoryKind(of: PosixFiles(reading: snapshots))
+        if kind == .member || kind == .restored { return nil }
 
         // A running server records a log after it has created it, so read the record first. Logs in the
         // wrong one of the two directories are not lost, and recovery reports them.
@@ -43,8 +43,9 @@ extension NewestLog {
             return "\(record.name), the newest transaction log, is missing from \(logs)"
         }
 
-        // If the recorded directory exists and contains no log, nothing was logged.
-        guard let directory = try? readTextFile("\(snapshots)/\(formerFileName)"),
+        // Releases up to 1.1.0 recorded only the directory of the log, and only if it was a separate one.
+        // If that exists and contains no log, nothing was logged.
+        guard let directory = try? readTextFile("\(snapshots)/\(StateFile.separateLog.name)"),
             !present.contains(where: LogFile.isLog),
             Files.names(in: directory)?.contains(where: LogFile.isLog) != false
         else { return nil }

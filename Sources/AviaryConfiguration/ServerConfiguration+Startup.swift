@@ -1,6 +1,7 @@
 import AviaryCore
 package import AviaryStorage
 import AviarySystem
+import AviaryText
 import AviaryWire
 import Zab
 
@@ -70,6 +71,35 @@ extension ServerConfiguration {
             try MisplacedFiles.check(
                 Files.names(in: directory) ?? [], nested: Files.names(in: nested) ?? [],
                 in: directory, inner: inner, isLogDir: directory == dataLogDir)
+        }
+    }
+
+    /// Refuses a backup as `dataDir` or `dataLogDir`. Its sessions would come back without their later
+    /// writes, and the server would purge its history.
+    package func checkForBackup() throws(StorageError) {
+        let logs = (try? PosixFiles(reading: logDirectory))?.directory
+        for directory in [dataDir, dataLogDir] {
+            let inner = "\(directory)/\(Recovery.versionDirectory)"
+            let isBackup: Bool
+            if FileKind(inner) == .absent {
+                // A continuous backup has no `version-2` until its first snapshot has arrived.
+                isBackup = FileKind("\(directory)/\(Backup.incomingDirectory)") == .directory
+            } else if Files.exists("\(inner)/\(StateFile.selfContained.name)") {
+                let files = try PosixFiles(reading: inner)
+                isBackup =
+                    try DirectoryKind(of: files, logs: PosixFiles(reading: logs ?? inner))
+                    == .backup
+            } else {
+                isBackup = false
+            }
+            guard isBackup else { continue }
+
+            throw StorageError(
+                .misplaced,
+                "\(directory) holds a backup, and a server that started on it could give a lock to two "
+                    + "clients; keep the backup outside dataDir and dataLogDir, and create the server's "
+                    + "data from it with: aviary restore BACKUP \(file.map(Words.forShell) ?? "ZOO_CFG")"
+            )
         }
     }
 

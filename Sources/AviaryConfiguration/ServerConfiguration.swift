@@ -37,8 +37,6 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var dataDirAutocreate = true
     package var requiresData = false
     package var acceptsUnresolvedFlags = false
-    /// Whether unresolved flags are tolerated only because of `PriorService.guessed`.
-    package var startsOnGuess = false
 
     // MARK: Clients
 

@@ -121,7 +121,7 @@ package struct Diagnosis: Sendable {
     /// A check passes over a member that lacks its value, as Apache's servers do. For an Aviary member
     /// that would look like health.
     private var lackingValues: [Finding] {
-        let keys = ["snapshot_failed", "flags_unconfirmed", "memory_used_bytes"]
+        let keys = ["snapshot_failed", "memory_used_bytes"]
         return facts.serving.compactMap { member in
             guard member.now.version?.isAviary == true, let values = member.now.values else {
                 return nil

@@ -5,7 +5,7 @@ import Zab
 /// Checks of access control, versions and certificates.
 extension DoctorCheck {
     static let safety = [
-        openRoot, openToAll, unresolvedFlags, lockedOut, versions, certificates,
+        openRoot, openToAll, lockedOut, versions, certificates,
         revocations, audit,
     ]
 
@@ -56,16 +56,6 @@ extension DoctorCheck {
                         + "admin.restore.enabled=false; and give / an ACL."
                 )
             })
-    }
-
-    private static let unresolvedFlags = ofValues("unresolved-flags") { member, _ in
-        guard member.now.value("flags_unconfirmed") == 1 else { return nil }
-        return (
-            .serious,
-            "\(member.name) skips JVM flags that it cannot resolve, so it may admit clients that Apache refused.",
-            "aviary config check names the line. Write its settings into zoo.cfg and remove it, or set "
-                + "acceptUnresolvedFlags=true if it has none. Then restart."
-        )
     }
 
     private static let lockedOut = DoctorCheck("locked-out") { facts in

@@ -46,7 +46,6 @@ int aviary_look(int directory, const char *name, int flags, struct aviary_file *
     file->is_regular = S_ISREG(info.st_mode);
     file->is_directory = S_ISDIR(info.st_mode);
     file->device = info.st_dev;
-    file->allocated = (long long)info.st_blocks * 512;
     return 0;
 }
 

@@ -14,7 +14,7 @@ struct ReleaseDifferenceTests {
         return Diagnosis(facts, DoctorCheck.all.filter { $0.name == check })
     }
 
-    @Test(arguments: ["snapshot_failed", "flags_unconfirmed", "memory_used_bytes"])
+    @Test(arguments: ["snapshot_failed", "memory_used_bytes"])
     func `an Aviary member that lacks a value is unknown, and hides no other member's problem`(
         key: String
     ) {
@@ -22,7 +22,6 @@ struct ReleaseDifferenceTests {
             for index in [0, 1] {
                 members[index].now.server["Zookeeper version"] = "3.9.5-aviary-1.0.0, built on x"
                 members[index].now.values?["snapshot_failed"] = "\(index)"
-                members[index].now.values?["flags_unconfirmed"] = "0"
                 members[index].now.values?["memory_used_bytes"] = "1000"
             }
             members[0].now.values?[key] = nil

@@ -170,8 +170,8 @@ backup:
   timeoutSeconds: 3600
   # The job loads the tree to verify it. The default is `resources`.
   resources: {}
-  # Installs the release from this backup in the claim, such as backup-20261121T030000Z, continuous, or
-  # continuous/diverged-20261121T030000Z.
+  # Installs the release from this backup in the claim, such as backup-20261121T030000Z or continuous. If
+  # that has diverged, name a history: continuous/diverged-20261121T030000Z, or continuous/version-2.
   restore: ""
   # A pod that appends every transaction to the directory `continuous`: see docs/backup.md. It needs neither
   # the CronJob nor TLS.

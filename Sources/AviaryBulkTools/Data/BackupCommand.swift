@@ -22,15 +22,16 @@ struct BackupCommand: AsyncParsableCommand {
             A backup that is in sync contains every write that its server had acknowledged before the command started; \
             over the network, every write that the ensemble had. It is \
             built beside OUT, synced, verified by the recovery that a server starts with, and only \
-            then renamed to OUT. OUT is a dataDir without myid, for `aviary restore` and `aviary data \
-            restore-subtree`.
+            then renamed to OUT. OUT is for `aviary restore` and `aviary data restore-subtree`; a server \
+            refuses to start on it.
 
             From files, it copies the newest valid snapshot, the logs after it, and a member's epochs \
             and list of members. The server may keep running. --all copies every snapshot and log, so that earlier \
             transactions can be restored, as far back as autopurge has kept them. If older logs \
             are missing, it names the range that the copy cannot restore. Given a zoo.cfg, \
-            it asks the member whether it is in sync, records that, and exits with 1 if not. To back \
-            up a stopped member, name its dataDir.
+            it asks the member whether it is in sync, records that, and exits with 1 if not. A running \
+            member that cannot be asked counts as unknown. To back up a stopped member, name its dataDir. \
+            Of a continuous backup with a subdirectory diverged-TIME, name one history, or copy all with --all.
 
             With OUT alone, it downloads a snapshot from an Aviary server's client port. That \
             needs an administrator's login: in an ensemble from `aviary init`, the client admin.
@@ -50,7 +51,7 @@ struct BackupCommand: AsyncParsableCommand {
               aviary backup /backup/today --client-dir orders/clients/admin
               aviary backup --follow /backup/orders --keep 7d --client-dir orders/clients/admin
 
-            Exit status: 0 the backup is complete and verified; 1 the latest state cannot be built, since files are corrupt or missing, \
+            Exit status: 0 the backup is complete and verified; 1 the latest state cannot be built, since files are corrupt or missing, or there are several, \
             or the member was not in sync; 2 wrong \
             usage, the transaction log was not found, no server sent a snapshot, or a file could \
             not be read or written. After a failure there is no OUT, except for the copy of a member \
@@ -145,6 +146,12 @@ struct BackupCommand: AsyncParsableCommand {
         if let found = NewDirectory.whatIsIn(out) {
             throw ToolExit.unusable("\(out) is not empty (\(found)); name a new directory")
         }
+        if let source, !all {
+            do { try ServerDirectories(source, logDir: logDir).requireOneHistory() } catch {
+                throw ToolExit.because(error)
+            }
+        }
+
         let target = NewDirectory(out)
         let result: Result
         do {

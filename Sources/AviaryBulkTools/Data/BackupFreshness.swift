@@ -39,58 +39,74 @@ struct BackupFreshness {
     static func state(of server: ServerDirectories) async throws(StorageError) -> (
         state: State, applied: Zxid
     ) {
-        let snapshots = try server.snapshots()
-        if let remark = try SelfContainedMark.remark(in: PosixFiles(reading: snapshots)) {
-            return (State(rawValue: remark) ?? .unknown, .none)
+        let files = try PosixFiles(reading: server.snapshots())
+        let kind = try DirectoryKind(of: files, logs: PosixFiles(reading: server.logs()))
+        if kind == .backup || kind == .restored {
+            let remark = try SelfContainedMark.remark(in: files)
+            return (remark.flatMap(State.init) ?? .unknown, .none)
         }
-        guard let configuration = server.configuration else {
-            return (state(ofFilesIn: snapshots), .none)
-        }
+
+        // A recovering member knows that it may lack acknowledged writes.
+        let isRecovering = try files.contains(RecoveringFile.name) && kind == .member
+        let stored: State = isRecovering ? .outOfSync : kind.isMember ? .unknown : .inSync
+        guard let configuration = server.configuration else { return (stored, .none) }
+
+        let isRunning = SetAside.isInUse(files.directory)
         guard let members = configuration.ensemble,
             members.members.count > 1 || configuration.core.reconfigEnabled
-        else { return (.inSync, .none) }
-        guard let host = configuration.plainHost else {
-            let stored = state(ofFilesIn: snapshots)
-            return (stored == .outOfSync ? stored : .unknown, .none)
+        else {
+            // Its files are all that there is, unless some have just been deleted.
+            let answer = isRunning && !kind.isMember ? await status(of: configuration) : nil
+            return (.inSync, answer.map(zxid(in:)).flatMap { $0.beginsEpoch ? nil : $0 } ?? .none)
         }
-        // The command may run in another container, where the member is not on localhost.
-        let own = members.members.filter { $0.id == configuration.core.server }.flatMap(\.addresses)
-        for name in [host.name] + own.map(\.host) {
-            guard let answer = await FourLetterProbe(host: name, port: host.port).ask("srvr") else {
-                continue
-            }
-            guard answer.contains(/Mode: (leader|follower|observer)/) else { break }
-            let zxid = answer.firstMatch(of: /Zxid: 0x(\w+)/).flatMap { Int64($0.1, radix: 16) }
-            return (.inSync, try awaitLog(upTo: Zxid(zxid ?? 0), in: snapshots))
+
+        guard let answer = await status(of: configuration) else {
+            // Apache's server takes no lock, so only its closed port shows that it is stopped.
+            let isStopped = !isRunning && (kind == .member || configuration.plainHost != nil)
+            return (isStopped || isRecovering ? .outOfSync : .unknown, .none)
         }
-        return (.outOfSync, .none)
+        guard answer.contains(/Mode: (leader|follower|observer)/) else {
+            return (.outOfSync, .none)
+        }
+        guard kind == .member else { return (.inSync, .none) }
+        return (.inSync, try awaitLog(upTo: zxid(in: answer), in: files.directory))
     }
 
-    /// What the files alone reveal. A recovering member knows that it may lack acknowledged writes.
-    private static func state(ofFilesIn directory: String) -> State {
-        let names = Files.names(in: directory) ?? []
-        if names.contains(RecoveringFile.name), !StandaloneInterlude.isStandalone(names) {
-            return .outOfSync
+    /// The server's answer to `srvr`; nil if it gives none, or has no plaintext port.
+    private static func status(of configuration: ServerConfiguration) async -> String? {
+        guard let host = configuration.plainHost else { return nil }
+
+        // The command may run in another container, where the member is not on localhost.
+        let own = configuration.ensemble?.member(configuration.core.server)?.addresses ?? []
+        for name in [host.name] + own.map(\.host) {
+            let answer = await FourLetterProbe(host: name, port: host.port).ask("srvr")
+            if answer?.isEmpty == false { return answer }
         }
-        return names.contains(EpochFiles.names[0]) ? .unknown : .inSync
+        return nil
+    }
+
+    private static func zxid(in status: String) -> Zxid {
+        Zxid(status.firstMatch(of: /Zxid: 0x(\w+)/).flatMap { Int64($0.1, radix: 16) } ?? 0)
     }
 
     private static let maximumLogLag = Duration.seconds(3)
 
     /// Gives a member's log time to reach its tree. Its stored commit point shows that.
     ///
-    /// - Returns: the zxid that a copy must reach; `none` for Apache's files, which have no commit point.
+    /// - Returns: the zxid that a copy must reach; `none` if the epoch has no transaction yet.
     private static func awaitLog(upTo applied: Zxid, in directory: String) throws(StorageError)
         -> Zxid
     {
+        if applied.beginsEpoch { return .none }
         let deadline = ContinuousClock.now + maximumLogLag
-        while !applied.beginsEpoch,
-            let stored = try LineageFile.load(last: .zero, in: PosixFiles(reading: directory))
+        while .now < deadline,
+            try LineageFile.load(last: .zero, in: PosixFiles(reading: directory))?.committed
+                ?? .zero
+                < applied
         {
-            if stored.committed >= applied || .now > deadline { return applied }
             Clock.sleep(milliseconds: 20)
         }
-        return .none
+        return applied
     }
 
     /// The line for a command's report.

@@ -1,5 +1,6 @@
 import ArgumentParser
 import AviaryCommandLine
+import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
 import AviarySystem
@@ -31,14 +32,14 @@ struct VerifyDataCommand: ParsableCommand {
             With --json there is one object: starts, directory, and either snapshot, logs (name, \
             transactions), lastZxid, nodes, ephemerals, containers, ttls, dataBytes, sessions, \
             digest, repairs, notes, a member's members, a backup's inSync and lastTime, or message, file, offset. \
-            A backup also has restorable (directory, from, to) and damage.
+            A backup also has restorable (directory, from, to) and damage, and its starts says whether it can be restored.
 
             Examples:
               aviary data verify /var/lib/aviary
               aviary data verify /etc/zookeeper/conf/zoo.cfg
               aviary data verify /var/lib/aviary --log-dir /var/log/aviary --json
 
-            Exit status: 0 a server would start; 1 it would not, or needs a repair from its peers, \
+            Exit status: 0 a server would start, or the backup can be restored; 1 it would not, or needs a repair from its peers, \
             or a backup has damaged files, or there is no data; \
             2 wrong usage, the transaction log was not found, or the files cannot be read.
             """)
@@ -64,6 +65,7 @@ struct VerifyDataCommand: ParsableCommand {
         var ranges: BackupRanges?
         do throws(StorageError) {
             let directories = try ServerDirectories(dataDir, logDir: logDir)
+            try directories.configuration?.checkForBackup()
             let files = try Place.open(try directories.snapshots(), progress)
             let logs = try Place.open(try directories.logs(), progress)
             ranges = try BackupRanges(directories, progress)
@@ -74,14 +76,19 @@ struct VerifyDataCommand: ParsableCommand {
             if requireData || directories.configuration == nil, start.recovery.replayed == 0 {
                 try StartupDryRun.requireData(files, logs)
             }
-            let epoch = try EpochFiles.epoch(EpochFiles.names[0], in: files)
+            let epoch = try EpochFiles.epoch(EpochFiles.current, in: files)
             progress.finish()
             let notes =
                 try notes(on: start.member, files) + notes(start.member == nil ? epoch : nil, tree)
             let freshness = try BackupFreshness(
                 last: tree.lastProcessedZxid, snapshots: files, logs: logs)
             freshness?.warn()
-            report(start, tree.snapshot, freshness, ranges, notes: notes, output)
+            let isBackup = try DirectoryKind(of: files, logs: logs) == .backup
+            let verdict =
+                isBackup
+                ? "\(dataDir) is a backup that can be restored"
+                : "a server would start on \(dataDir)"
+            report(verdict, start, tree.snapshot, freshness, ranges, notes: notes, output)
         } catch {
             progress.finish()
             if error.code == .failed || error.code == .inUse || !json {
@@ -145,7 +152,8 @@ struct VerifyDataCommand: ParsableCommand {
     }
 
     private func report(
-        _ start: StartupDryRun, _ snapshot: TreeSnapshot, _ freshness: BackupFreshness?,
+        _ verdict: String, _ start: StartupDryRun, _ snapshot: TreeSnapshot,
+        _ freshness: BackupFreshness?,
         _ ranges: BackupRanges?,
         notes: [String], _ output: Output
     ) {
@@ -164,7 +172,7 @@ struct VerifyDataCommand: ParsableCommand {
             output.json(fields.adding(summary.json(of: snapshot), freshness?.json(), ranges?.json))
             return
         }
-        output.line(output.good("a server would start on \(dataDir)"))
+        output.line(output.good(verdict))
         output.line(
             "  snapshot   \(recovery.start?.name ?? "none: it would start with an empty tree")")
         for log in recovery.logs {

@@ -52,9 +52,11 @@ package struct Place: Hashable {
     }
 
     package static func open(
-        _ directory: String, replacement: Int? = nil, _ progress: Progress
+        _ directory: String, replacement: Int? = nil, onlyFile: String? = nil, _ progress: Progress
     ) throws(StorageError) -> ServerFiles {
-        ReadOnlyFiles(try PosixFiles(reading: directory), replacement: replacement) {
+        ReadOnlyFiles(
+            try PosixFiles(reading: directory), replacement: replacement, onlyFile: onlyFile
+        ) {
             progress.didRead($0)
         }
     }

@@ -162,15 +162,17 @@ struct QuorumRecovery: ~Copyable {
         try HistoryFile.save(HistoryID(value: .random(in: 1 ... .max)), in: &files)
         let lost = ServerListFile.lostVoters.valid(in: current)
         try lost.save(others.filter { !$0.isObserver }.map(\.id), in: &files)
-        let names =
-            EpochFiles.names + [EpochFiles.member, LineageFile.name, HistoryFile.name, lost.name]
-        try owner.take(names.map { "\(directory)/\($0)" })
+        try takeStateFiles(for: owner)
         var forced = membership
         forced.update(
             committed: EnsembleConfiguration(members: [survivor], version: Zxid(epoch: epoch).next),
             proposed: nil)
         try forced.save(to: &files)
-        try owner.take(["\(directory)/\(StoredMembership.name)"])
+        try takeStateFiles(for: owner)
+    }
+
+    private func takeStateFiles(for owner: Owner) throws(StorageError) {
+        try owner.take(StateFile.allCases.map { "\(directory)/\($0.name)" }.filter(Files.exists))
     }
 
     private func addMissingSettings() throws(StorageError) {

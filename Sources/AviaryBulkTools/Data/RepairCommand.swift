@@ -122,6 +122,7 @@ struct RepairCommand: ParsableCommand {
         _ directories: ServerDirectories, _ files: borrowing ServerFiles,
         _ logs: borrowing ServerFiles
     ) throws(StorageError) -> StorageError? {
+        try directories.configuration?.checkForBackup()
         var start = StartupDryRun(directories)
         do throws(StorageError) {
             _ = try start.run(files, logs)
@@ -137,7 +138,7 @@ struct RepairCommand: ParsableCommand {
     private func requireStandalone(_ directories: ServerDirectories) throws(StorageError) {
         let files = try PosixFiles(reading: try directories.snapshots())
         guard let configuration = directories.configuration else {
-            guard try EpochFiles.epoch(EpochFiles.names[0], in: files) != nil else { return }
+            guard try DirectoryKind(of: files).hasEpochs else { return }
             throw StorageError(
                 .failed,
                 "\(server) may belong to a member of an ensemble; pass the server's zoo.cfg instead"

@@ -30,6 +30,9 @@ struct RestoreCommand: ParsableCommand {
             before its newest snapshot. Apache's snapshots are fuzzy: if one holds transactions after \
             the target, an older one is needed.
 
+            If a continuous backup has a subdirectory diverged-TIME, the command does not choose a \
+            latest state. Name that subdirectory, or version-2 for the newest history.
+
             All sessions end, with their ephemeral nodes, so that no client continues with a lock that \
             the backup lacks. --no-drop-ephemerals keeps them for a move that loses no write, and \
             --keep-zxid for inspection. For such a move, stop the servers first, and restore from \
@@ -51,11 +54,13 @@ struct RestoreCommand: ParsableCommand {
               aviary restore /backup/all /tmp/before --to-time 2026-11-21T04:46:00Z --dry-run
               aviary restore /backup/all /tmp/app --subtree /app --as /restored/app
 
-            Exit status: 0 restored; 1 the backup is empty, incomplete or corrupt, or does not contain the requested state; \
+            Exit status: 0 restored; 1 the backup is empty, incomplete or corrupt, or does not contain the requested state, or has several; \
             2 wrong usage, the transaction log was not found, or a file could not be read or written.
             """)
 
-    @Argument(help: "A backup, or a server's zoo.cfg or dataDir.", completion: .file())
+    @Argument(
+        help: "A backup, a snapshot from the admin port, or a server's zoo.cfg or dataDir.",
+        completion: .file())
     var backup: String
 
     @Argument(
@@ -138,9 +143,9 @@ struct RestoreCommand: ParsableCommand {
         do throws(StorageError) {
             let server = try RestoredDirectory.emptyTarget(newDir)
             let target = RestoredDirectory(dataDir: server.dataDir)
-            let source = try ServerDirectories(backup, logDir: point.logDir)
+            let source = try ServerDirectories(source: backup, logDir: point.logDir)
             let chosen = try RestoreSource(point.target, in: source, progress)
-            let current = try Place.open(try source.snapshots(), progress)
+            let current = try chosen.current.snapshots(progress)
             let files = try chosen.history.snapshots(progress)
             let logs = try chosen.history.logs(progress)
             var settings = try settings()
@@ -160,7 +165,7 @@ struct RestoreCommand: ParsableCommand {
                 ? nil
                 : try max(
                     target.chooseEpoch(named: epoch, files, logs),
-                    target.chooseEpoch(named: epoch, current, Place.open(source.logs(), progress)))
+                    target.chooseEpoch(named: epoch, current, chosen.current.logs(progress)))
             if let epoch { tree.beginEpoch(epoch) }
             let members = try members(of: server, source, current, logged: tree.loggedMembers)
             let epochs =

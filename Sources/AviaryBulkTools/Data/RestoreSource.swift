@@ -19,7 +19,7 @@ struct RestoreSource {
     /// Writes its warnings to standard error.
     ///
     /// - Throws: `missing` if no history has the time, or two disagree about it or about the zxid; also
-    ///   if the source has no data, or lacks a part of the latest state when that is the target.
+    ///   if the source has no data, or if its latest state is the target, and is incomplete or ambiguous.
     init(_ point: Restoration.Target, in source: ServerDirectories, _ progress: Progress)
         throws(StorageError)
     {
@@ -32,6 +32,7 @@ struct RestoreSource {
         case .zxid(let zxid): try choose(zxid, among: all, progress)
         case .time(let time): try choose(Timestamp(milliseconds: time), among: all, progress)
         }
+        if target == .end { try source.requireOneHistory() }
         try StartupDryRun.requireData(history.snapshots(progress), history.logs(progress))
         if target == .end { try requireLatestState(of: source, progress) }
 
@@ -44,6 +45,9 @@ struct RestoreSource {
         }
         for warning in warnings { writeToStandardError("aviary: warning: \(warning)\n") }
     }
+
+    /// The newest history, which is the chosen one unless that is an earlier point's.
+    var current: SourceHistory { histories[0] }
 
     /// The chosen history, and the earlier ones of the same ensemble, newest first.
     var historyAndPredecessors: [SourceHistory] {
@@ -158,7 +162,7 @@ struct RestoreSource {
         let files = try history.snapshots(progress)
         let isBackup = try SelfContainedMark.exists(in: files)
         // Only a standalone server's files are known to be all that there is.
-        let mayLag = try files.contains(EpochFiles.names[0]) && time.milliseconds > since
+        let mayLag = try DirectoryKind(of: files).isMember && time.milliseconds > since
         let reason: String? =
             if isBackup {
                 "\(times.isConfirmed ? "is" : "may be") after the backup was taken"

@@ -25,7 +25,8 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
             line: path, action (create, overwrite, keep), and acl (inherited, opened, replaced) where that applies.
 
             Standard error names each node whose ACL it replaces or opens to every client, and each new node \
-            that got its parent's ACL from acl.inherit. A dry run cannot foresee the latter.
+            that got its parent's ACL from acl.inherit. A dry run cannot foresee the latter. Below acl.inherit, \
+            --overwrite never replaces an ACL with the default one.
 
             Examples:
               aviary data restore-subtree /backup/today /app --dry-run
@@ -42,7 +43,9 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
             refused.
             """)
 
-    @Argument(help: "A backup, or a server's zoo.cfg or dataDir.", completion: .file())
+    @Argument(
+        help: "A backup, a snapshot from the admin port, or a server's zoo.cfg or dataDir.",
+        completion: .file())
     var source: String
 
     @Argument(help: "The top node of the subtree.", transform: PathArgument.init)
@@ -119,7 +122,7 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
     private func load() throws(StorageError) -> TreeSnapshot {
         let progress = Progress()
         defer { progress.finish() }
-        let directories = try ServerDirectories(source, logDir: point.logDir)
+        let directories = try ServerDirectories(source: source, logDir: point.logDir)
         let chosen = try RestoreSource(point.target, in: directories, progress)
         var settings = Restoration.Settings(recovery: .tools)
         settings.target = chosen.target
@@ -138,7 +141,9 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
 
     private func run(_ restore: SubtreeRestore, _ zk: ZooKeeper) async throws {
         if let problem = try await restore.obstacle(in: zk) { throw ToolExit.unusable(problem) }
-        let changes = try await restore.plan(zk)
+        var restore = restore
+        var changes = try await restore.plan(zk)
+        let keptACLs = await restore.keepClosedNodes(among: &changes, zk)
         let counters = skipCounters ? nil : try await restore.planCounters(after: changes, zk)
         let writes = try await restore.checkByDryRun(changes, counters, zk)
         let created = changes.compactMap { $0.action == .create ? $0.node : nil }
@@ -157,7 +162,7 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
 
         // These come first, because an opened node stays open even if the command fails.
         let acls = ACLChanges(of: changes, leaving: differences)
-        for note in acls.notes { writeToStandardError("aviary: \(note)\n") }
+        for note in keptACLs + acls.notes { writeToStandardError("aviary: \(note)\n") }
         let changedAgain = differences?.first {
             $0.action != .keep && acls.kinds[$0.node.path] != .inherited
         }

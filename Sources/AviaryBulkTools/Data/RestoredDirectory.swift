@@ -17,7 +17,7 @@ package struct RestoredDirectory {
     }
 
     /// The entries that any directory may have and still count as empty.
-    private static let allowedNames = [FormerMembers.name, "initialize", "lost+found"]
+    private static let allowedNames = StateFile.names(where: \.isOutside) + ["lost+found"]
 
     /// Checks that the target has no data. That includes its dataLogDir, because leftover logs
     /// would not match the restored state.
@@ -27,7 +27,8 @@ package struct RestoredDirectory {
         // A server's dataDir has other files beside the data, such as its record of revocations.
         let names = Files.names(in: target.dataDir) ?? []
         let isDataDir =
-            target.configuration != nil || names.contains("myid") || names.contains(inner)
+            target.configuration != nil || names.contains(StateFile.myid.name)
+            || names.contains(inner)
         let allowed =
             isDataDir
             ? names.filter { !$0.hasPrefix("log.") && !$0.hasPrefix("snapshot.") }

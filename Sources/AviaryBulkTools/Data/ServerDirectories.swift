@@ -12,6 +12,8 @@ package struct ServerDirectories {
     let isLogDirStated: Bool
     /// Whether `logDir` comes from the `zoo.cfg`.
     private let isLogDirConfigured: Bool
+    /// The name of the only file that counts; nil unless the source is a downloaded snapshot.
+    private(set) var loneSnapshot: String?
 
     /// - Parameter path: a `zoo.cfg`, a `dataDir`, or the `version-2` in it.
     package init(_ path: String, logDir: String?) throws(StorageError) {
@@ -25,6 +27,30 @@ package struct ServerDirectories {
         self.logDir = logDir ?? configuration?.dataLogDir ?? path
         isLogDirStated = logDir != nil || configuration != nil
         isLogDirConfigured = logDir == nil && configuration != nil
+    }
+
+    /// For a command that restores. It also accepts a snapshot from the admin port, which needs no log.
+    init(source path: String, logDir: String?) throws(StorageError) {
+        guard FileKind(path) == .file, case let place = try Place(path), let name = place.file,
+            StateFile(named: name) == .snapshot
+        else {
+            try self.init(path, logDir: logDir)
+            return
+        }
+
+        // A server's own snapshot lacks the writes in its logs.
+        let others = (Files.names(in: place.directory) ?? []).filter { $0 != name }
+        let isInner = Files.canonical(place.directory)?.hasSuffix("/\(Recovery.versionDirectory)")
+        if logDir != nil || others.contains(where: LogFile.isLog)
+            || isInner == true && !others.isEmpty
+        {
+            throw StorageError(
+                .failed,
+                "\(path) is only a part of a server's or a backup's files; name the zoo.cfg or the "
+                    + "directory, with --to-zxid for an earlier state")
+        }
+        try self.init(place.directory, logDir: place.directory)
+        loneSnapshot = name
     }
 
     private static func read(_ path: String) throws(StorageError) -> ServerConfiguration {
@@ -44,12 +70,14 @@ package struct ServerDirectories {
 
     /// The directory that directly contains the snapshots.
     func snapshots() throws(StorageError) -> String {
-        configuration == nil ? try Place.directory(dataDir) : try configured(dataDir)
+        if loneSnapshot != nil { return dataDir }
+        return configuration == nil ? try Place.directory(dataDir) : try configured(dataDir)
     }
 
     /// The directory that directly contains the logs.
     func logs() throws(StorageError) -> String {
-        isLogDirConfigured ? try configured(logDir) : try Place.directory(logDir)
+        if loneSnapshot != nil { return dataDir }
+        return isLogDirConfigured ? try configured(logDir) : try Place.directory(logDir)
     }
 
     /// The `dataDir` itself, even if the operator has named its `version-2`.
@@ -80,6 +108,7 @@ package struct ServerDirectories {
     /// A `dataDir` without a log looks the same whether the server has logged nothing yet or keeps
     /// its log elsewhere. Only the `zoo.cfg` or the operator can settle that.
     func requireLog() throws(StorageError) {
+        if loneSnapshot != nil { return }
         let files = try PosixFiles(reading: try snapshots())
         let logFiles = try PosixFiles(reading: try logs())
         let earlier = BackupFolder.earlierHistories(in: files.directory).map(\.name)
@@ -101,11 +130,30 @@ package struct ServerDirectories {
             isLogDirStated
             ? "check that dataLogDir is right and its disk is mounted"
             : "pass the server's zoo.cfg instead of its dataDir, or its dataLogDir with --log-dir "
-                + "(the same directory, if it has none)"
+                + "(the same directory, if it has none). To restore a snapshot from the admin port, "
+                + "name its file"
         throw StorageError(
             .failed,
             "there is no transaction log in \(logFiles.directory), so acknowledged writes could be "
                 + "missing; \(advice)")
+    }
+
+    /// Fails if the latest state is that of one among several histories. An ensemble that came back empty
+    /// looks no different from one that was restored on purpose, so only the operator can choose.
+    func requireOneHistory() throws(StorageError) {
+        let earlier = BackupFolder.earlierHistories(in: dataDir)
+        guard loneSnapshot == nil, earlier.contains(where: { $0.ending == .diverged }) else {
+            return
+        }
+
+        let lines = try SourceHistory.all(in: self).reversed()
+            .filter { $0.kind == .current || $0.kind == .setAside(.diverged) }
+            .map { "\n  \($0.name)  \($0.summary)" }
+        throw StorageError(
+            .missing,
+            "the ensemble was restored or lost its data while \(dataDir) followed it, so the newest "
+                + "history may lack your data; name one of these histories, oldest first, instead:"
+                + lines.joined())
     }
 
     /// Fails if a standalone server would not start because its newest log is lost. Call it after

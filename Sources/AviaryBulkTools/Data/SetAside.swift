@@ -51,7 +51,7 @@ struct SetAside {
             .filter { !(Files.names(in: $0) ?? []).isEmpty }
             .map { Move(from: $0, to: "\($0).\(last).\(time.forFileNames)") }
         for move in moves { try Self.checkThatNoneUses(move.from) }
-        if let data, Files.exists("\(data)/\(EpochFiles.member)") {
+        if let data, try DirectoryKind(of: PosixFiles(reading: data)).hasMemberState {
             formerMembers = FormerMembersFile(in: directories.outerDataDir)
             members = try formerMembers?.latest(with: PosixFiles(reading: data))
         }
@@ -78,6 +78,15 @@ struct SetAside {
         let isInner = path.split(separator: "/").last.map(String.init) == Recovery.versionDirectory
         let inner = isInner && !isOuter ? path : "\(path)/\(Recovery.versionDirectory)"
         return FileKind(inner) == .absent ? nil : try PosixFiles(reading: inner).directory
+    }
+
+    /// - Parameter directory: a canonical path.
+    static func isInUse(_ directory: String) -> Bool {
+        do throws(StorageError) { try checkThatNoneUses(directory) } catch {
+            // On a file system without locks, no server of Aviary's runs.
+            return error.code == .inUse
+        }
+        return false
     }
 
     static func checkThatNoneUses(_ directory: String) throws(StorageError) {

@@ -122,6 +122,7 @@ struct SnapshotCommand: ParsableCommand {
 
     private func load(_ path: String, _ progress: Progress) throws(StorageError) -> DataTree {
         let place = try place(path)
+        if place.file == nil { try ServerDirectories(path, logDir: nil).requireOneHistory() }
         let files = try place.open(progress)
         var recovery = Recovery(.tools)
         let tree: DataTree

@@ -12,6 +12,8 @@ final class ContinuousBackup: FeedConsumer {
         /// No log is open, as at the start or after a full disk. Left by resuming the folder's
         /// history or, if there is none, when a snapshot begins to arrive.
         case closed
+        /// The folder's history is damaged, and may have diverged too. Left when a server has judged its cursor.
+        case checking(FeedCursor)
         /// The folder's history cannot go on. Left when a snapshot begins to arrive.
         case ended(BackupFolder.Ending)
         /// Left when the snapshot is complete and replaces the folder's history, or the stream breaks.
@@ -28,6 +30,7 @@ final class ContinuousBackup: FeedConsumer {
             switch self {
             case .ended(let ending): return ending
             case .downloading(_, let ending): return ending
+            case .checking: return .damaged
             case .closed, .following: return nil
             }
         }
@@ -57,6 +60,7 @@ final class ContinuousBackup: FeedConsumer {
     private var hasRetriedWrite = false
 
     var cursor: FeedCursor? {
+        if case .checking(let cursor) = state { return cursor }
         guard let history = state.history else { return nil }
         return history.log.cursor
     }
@@ -72,17 +76,20 @@ final class ContinuousBackup: FeedConsumer {
         while !Task.isCancelled {
             do {
                 if case .closed = state, Files.exists(folder.current) { try resume() }
-                return try await follower.follow(self)
+                try await follower.follow(self)
             } catch let error as FeedError where error.kind == .expired || error.kind == .diverged {
-                let last = state.history.map { $0.log.lastZxid } ?? .zero
+                let last = state.history?.log.lastZxid ?? cursor?.zxid ?? .zero
                 report(
                     error.kind == .expired ? "gap" : "diverged",
                     "the backup cannot continue after \(last), and begins again with a "
                         + "new snapshot: \(error.finding)")
-                await closeHistory(after: error.kind == .expired ? .gap : .diverged)
+                await closeHistory(after: error.kind == .expired ? state.ending ?? .gap : .diverged)
             } catch let error as StorageError where error.isDamage && state.ending == nil {
                 report("damaged", "the backup begins again with a new snapshot: \(error.finding)")
                 await closeHistory(after: .damaged)
+                if let marked = try? BackupLog.cursor(in: PosixFiles(reading: folder.current)) {
+                    state = .checking(marked)
+                }
             } catch let error as StorageError where error.isOutOfSpace {
                 guard try await recoverFromFullDisk() else { throw error }
                 await closeHistory(after: state.ending)
@@ -125,6 +132,11 @@ final class ContinuousBackup: FeedConsumer {
     // MARK: The stream
 
     func take(_ message: FeedDecoder.Message, from connection: WordConnection) throws -> Bool {
+        if case .checking = state {
+            if message.provesService { state = .ended(.damaged) }
+            return !message.provesService
+        }
+
         switch message {
         case .reset:
             // A server sends its tree only to a reader without a cursor.
@@ -179,11 +191,12 @@ final class ContinuousBackup: FeedConsumer {
         throws
     {
         // The earlier history stays in place until its replacement is verified.
-        if let problem = try download.finish(at: cursor, takenAt: takenAt) {
+        let last = try? SelfContainedMark.end(in: PosixFiles(reading: folder.current))
+        if let problem = try download.finish(at: cursor, takenAt: takenAt, succeeding: last) {
             report("retrying", "the downloaded snapshot is unusable: \(problem)")
             throw FeedDecoder.Unreadable()
         }
-        if let aside = try folder.install(after: state.ending ?? .gap) {
+        if let aside = try folder.install(after: ending(by: download.witness)) {
             report("setAside", "the earlier backup is now in \(aside)")
         }
 
@@ -191,6 +204,18 @@ final class ContinuousBackup: FeedConsumer {
         scanner = HistoryScanner()
         status = BackupStatus()
         try resume()
+    }
+
+    /// Why the folder's history has ended, judging by the snapshot that takes its place.
+    private func ending(by witness: WitnessNode?) throws(StorageError) -> BackupFolder.Ending {
+        let ending = state.ending ?? .gap
+        defer { Memory.trim() }
+        guard ending == .gap, let witness,
+            witness.contradicts(try PosixFiles(reading: folder.current))
+        else { return ending }
+
+        report("diverged", "the new snapshot does not continue the earlier backup")
+        return .diverged
     }
 
     /// - Parameter isCurrent: whether the backup has all that the leader had a moment ago.
@@ -332,6 +357,8 @@ private final class SnapshotDownload {
 
     private var files: PosixFiles
     private var byteCount = 0
+    /// Nil until the download is finished, and if no earlier history can have any of its nodes.
+    private(set) var witness: WitnessNode?
 
     init(into files: consuming PosixFiles) { self.files = files }
 
@@ -343,8 +370,11 @@ private final class SnapshotDownload {
 
     /// Verifies the snapshot, and makes its directory a continuous backup.
     ///
+    /// - Parameter last: the end of the earlier history, if there is one.
     /// - Returns: what is wrong with the snapshot; nil if it is intact.
-    func finish(at cursor: FeedCursor, takenAt: Int64?) throws(StorageError) -> String? {
+    func finish(at cursor: FeedCursor, takenAt: Int64?, succeeding last: Zxid?) throws(StorageError)
+        -> String?
+    {
         let name = "snapshot.\(cursor.zxid.hexadecimal)"
         try files.sync(Self.temporaryName)
         try files.rename(Self.temporaryName, to: name)
@@ -353,6 +383,7 @@ private final class SnapshotDownload {
             var recovery = Recovery(.tools)
             let tree = try recovery.loadSnapshot(named: name, in: files)
             if case .differs = recovery.digestVerdict(of: tree) { return "its digest differs" }
+            if let last { witness = WitnessNode(of: tree.snapshot, createdBy: last) }
         } catch {
             if error.isDamage { return error.finding }
             throw error

@@ -166,7 +166,7 @@ struct FeedFollower {
 
 extension FeedDecoder.Message {
     /// False for a mark that a server sends while it is still looking for the cursor, or waiting.
-    fileprivate var provesService: Bool {
+    var provesService: Bool {
         if case .progress(_, let mark) = self { mark.timeMilliseconds != nil } else { true }
     }
 }

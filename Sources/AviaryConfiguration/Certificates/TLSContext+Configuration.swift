@@ -1,3 +1,4 @@
+import AviaryStorage
 import AviarySystem
 package import AviaryTLS
 package import Logging
@@ -26,7 +27,8 @@ extension TLSContext {
         }
         do throws(ConfigurationError) {
             var settings = try configuration.tlsSettings(side, exists: Files.exists)
-            settings.revocationRecordFile = "\(configuration.dataDir)/revoked-\(side)"
+            let record: StateFile = side == .clients ? .revokedClients : .revokedMembers
+            settings.revocationRecordFile = "\(configuration.dataDir)/\(record.name)"
             adjust(&settings)
             do throws(TLSFileError) {
                 try self.init(settings, as: roles)

@@ -1,4 +1,5 @@
 import AviaryCore
+import AviaryStorage
 import AviarySystem
 import AviaryWire
 import Zab
@@ -230,7 +231,7 @@ extension ZooCfgReading {
     private func serverID(
         _ members: EnsembleConfiguration, _ membersFile: String, readFile: TextFileReader
     ) throws(ConfigurationError) -> ServerID {
-        let path = "\(configuration.dataDir)/myid"
+        let path = "\(configuration.dataDir)/\(StateFile.myid.name)"
         let known = members.members.map(\.id.description).joined(separator: ", ")
         let text: String
         do throws(TextFileError) {

@@ -43,43 +43,11 @@ struct DataDirectory: ~Copyable {
             for path in paths { _ = try PosixFiles(reading: path) }
         }
         try configuration.checkForMisplacedFiles()
-        try checkNoBackupIsRunning(in: configuration.dataDir)
-        try checkNoBackupIsRunning(in: configuration.dataLogDir)
+        try configuration.checkForBackup()
         if configuration.requiresData, configuration.ensemble == nil {
             try checkHasData(configuration)
         }
         try NewestLog.check(snapshots: paths[0], logs: paths[1])
-    }
-
-    /// A running backup locks its directory, which also has its earlier histories as subdirectories.
-    private static func checkNoBackupIsRunning(in path: String) throws(StorageError) {
-        for directory in [path, "\(path)/.."].compactMap({ Files.canonical($0) }) {
-            let cursor = try? BackupLog.cursor(
-                in: PosixFiles(reading: "\(directory)/\(Recovery.versionDirectory)"))
-            guard cursor != nil || Files.exists("\(directory)/\(Backup.incomingDirectory)") else {
-                continue
-            }
-            do {
-                _ = try DirectoryLock(PosixFiles(reading: directory))
-            } catch {
-                guard error.code == .inUse else { continue }
-                throw StorageError(
-                    .inUse,
-                    "\(directory) is a continuous backup that is still being written; make a dataDir from it with aviary restore"
-                )
-            }
-        }
-    }
-
-    private static func removeBackupMark(in files: inout PosixFiles, _ notes: inout [StartupNote])
-        throws(StorageError)
-    {
-        if try BackupLog.cursor(in: files) != nil {
-            notes.warning(
-                "\(files.directory) was a continuous backup, which cannot be resumed now, and whose history "
-                    + "this server will purge; aviary restore leaves a backup unchanged")
-        }
-        try SelfContainedMark.remove(in: &files)
     }
 
     private static func checkHasData(_ configuration: ServerConfiguration) throws(StorageError) {
@@ -107,6 +75,7 @@ struct DataDirectory: ~Copyable {
         let (dataPath, logPath) = (configuration.snapshotDirectory, configuration.logDirectory)
         var dataFiles = try PosixFiles(directory: dataPath)
         let dataLock = try DirectoryLock(dataFiles)
+        try configuration.checkForBackup()
         try NewestLog.check(snapshots: dataPath, logs: logPath)
         let hadLogDirectory = Files.exists(logPath)
         var logFiles = try PosixFiles(directory: logPath)
@@ -122,7 +91,8 @@ struct DataDirectory: ~Copyable {
         let tree: DataTree
         if var member = startup {
             tree = try member.recover(snapshots: &dataFiles, logs: &logFiles)
-            try dataFiles.removeDurably([NewestLog.fileName, NewestLog.formerFileName])
+            // A damaged member changes no other file yet, but its leader may replace the recorded log.
+            try dataFiles.removeDurably([NewestLog.fileName])
             (startup, recovery) = (member, member.recovery)
             notes += member.notes
         } else {
@@ -133,13 +103,10 @@ struct DataDirectory: ~Copyable {
                         + "logged before, stop it now and check that the log disk is mounted")
             }
         }
-        try Self.removeBackupMark(in: &dataFiles, &notes)
+        try dataFiles.removeFiles(lasting: .untilServerStarts)
+        try PriorService.record(in: &dataFiles)
         let lossPoint = try StandaloneInterlude.lossPoint(of: tree, in: dataFiles)
-        var statistics = DiskStatistics()
-        statistics.recoveryTime.add(Clock.now.monotonicMilliseconds - start)
-        statistics.transactionsLoaded.add(Int64(recovery.replayed))
-        statistics.snapshotLoadTime.add(recovery.snapshotTime)
-        statistics.logLoadTime.add(recovery.logTime)
+        let statistics = Self.statistics(of: recovery, begunAt: start)
         let supporters = Self.supporters(in: dataFiles, &notes)
         var store = SnapshotStore(
             files: dataFiles, logFiles: try PosixFiles(directory: logPath),
@@ -150,8 +117,6 @@ struct DataDirectory: ~Copyable {
         // Recovery rejects a log without a snapshot, so write a snapshot before the first log
         // entry.
         if recovery.isNew { try store.write(tree.snapshot) }
-
-        try PriorService.record(for: configuration)
 
         var member: MemberFiles?
         if let startup {
@@ -189,9 +154,17 @@ struct DataDirectory: ~Copyable {
 
         // Recovery may have removed an empty log, and another server may have added some.
         try NewestLog.save(upTo: tree.lastProcessedZxid, of: logFiles, in: &files)
-        try files.removeDurably([NewestLog.formerFileName])
         try StandaloneInterlude.begin(with: tree, on: configuration.core.server, in: &files, &notes)
         return tree
+    }
+
+    private static func statistics(of recovery: Recovery, begunAt start: Int64) -> DiskStatistics {
+        var statistics = DiskStatistics()
+        statistics.recoveryTime.add(Clock.now.monotonicMilliseconds - start)
+        statistics.transactionsLoaded.add(Int64(recovery.replayed))
+        statistics.snapshotLoadTime.add(recovery.snapshotTime)
+        statistics.logLoadTime.add(recovery.logTime)
+        return statistics
     }
 
     private static let maximumPreallocationKiB = 256 << 10

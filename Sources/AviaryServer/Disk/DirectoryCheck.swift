@@ -57,7 +57,7 @@ package struct DirectoryCheck {
                 on: key, of: configuration,
                 "\(link) links to a missing directory; mount or create it before a start")
         }
-        let existing = Self.visibleAncestor(of: inner)
+        let existing = Files.visibleAncestor(of: inner)
         guard let error = Self.error(at: existing, forWriting: true) else { return }
         if Self.error(at: path) == .notFound {
             return findings.advise(
@@ -85,7 +85,7 @@ package struct DirectoryCheck {
         }
         if configuration.ensemble != nil {
             paths +=
-                (EpochFiles.names + [LineageFile.name, StoredMembership.name, HistoryFile.name])
+                StateFile.names(where: \.mustBeReadable)
                 .filter(dataNames.contains).map { "\(data)/\($0)" }
         }
         for path in paths where Self.error(at: path) == .permissionDenied {
@@ -117,11 +117,5 @@ package struct DirectoryCheck {
     private static func error(at path: String, forWriting: Bool = false) -> Errno? {
         do { try Files.checkAccess(to: path, forWriting: forWriting) } catch { return error }
         return nil
-    }
-
-    /// The path itself, or the nearest directory above it that this user can see.
-    private static func visibleAncestor(of path: String) -> String {
-        let parent = Files.directory(of: path)
-        return Files.exists(path) || parent == path ? path : visibleAncestor(of: parent)
     }
 }

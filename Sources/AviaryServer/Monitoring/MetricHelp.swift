@@ -8,7 +8,7 @@ enum MetricHelp {
         "memory_tree_bytes", "memory_tree_limit_bytes", "memory_buffer_bytes",
         "memory_cache_bytes", "memory_connection_bytes", "memory_watch_bytes",
         "memory_used_bytes", "memory_socket_bytes", "memory_limited_sockets_total",
-        "memory_old_tree_bytes", "flags_unconfirmed",
+        "memory_old_tree_bytes",
         "memory_unexplained_bytes", "memory_refused_sessions_total", "standard_response_max_bytes",
         "memory_refused_writes_total", "memory_dropped_connections_total", "slow_requests_total",
         "election_held_connections_total", "election_closed_connections_total",
@@ -226,8 +226,6 @@ enum MetricHelp {
         "throttled_ops": "Requests refused because they had waited too long.",
         "tls_certificate_days_left":
             "Days until the first of the server's certificates or their CAs expires.",
-        "flags_unconfirmed":
-            "1 if the server skips unresolved JVM flags on a guess that it has served its data before.",
         "backup_start_timestamp_seconds":
             "Where the continuous backup's newest restorable range begins; 0 if unknown.",
         "backup_gap_timestamp_seconds":

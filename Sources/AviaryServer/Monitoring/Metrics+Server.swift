@@ -33,7 +33,6 @@ extension Metrics {
         gauge("log_dir_writable", faults.dataLogDir == nil ? 1 : 0)
         gauge("snapshot_failed", driver.disk.isSnapshotFailing ? 1 : 0)
         gauge("jute_maxbuffer_bytes", configuration.configuration.core.maximumFrameLength)
-        gauge("flags_unconfirmed", configuration.configuration.startsOnGuess ? 1 : 0)
         driver.enter { core, _, _ in addForDoctor(core) }
         let loss = driver.possibleLoss
         gauge("possible_data_loss", loss == nil ? 0 : 1)

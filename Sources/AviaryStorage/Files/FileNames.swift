@@ -5,6 +5,7 @@ enum FileNames {
     static let logPrefix = "log."
     static let snapshotPrefix = "snapshot."
     static let unfinishedPrefix = "tmp."
+    static let tornPrefix = "torn."
     static func log(_ zxid: Zxid) -> String { logPrefix + zxid.hexadecimal }
     static func snapshot(
         _ zxid: Zxid, _ compression: SnapshotCompression = .none
@@ -14,7 +15,9 @@ enum FileNames {
     /// The temporary name of a snapshot being written, which no server mistakes for a snapshot.
     static func unfinished(_ snapshot: String) -> String { unfinishedPrefix + snapshot }
     /// The name for a copy of a log's truncated tail, kept for inspection.
-    static func torn(_ log: String, at offset: Int) -> String { "torn.\(log).\(offset)" }
+    static func torn(_ log: String, at offset: Int) -> String { "\(tornPrefix)\(log).\(offset)" }
+    /// The temporary name of a small file's next version, which a crash may leave behind.
+    static func beingReplaced(_ name: String) -> String { name + ".new" }
 
     /// The zxid in a name that consists of `prefix` and a hexadecimal number; otherwise nil.
     static func zxid(in name: some StringProtocol, prefix: String) -> Zxid? {

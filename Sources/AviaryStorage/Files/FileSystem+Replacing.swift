@@ -9,7 +9,7 @@ extension FileSystem where Self: ~Copyable {
         prepare: (inout Self, String) throws(StorageError) -> Void = { _, _ in }
     ) throws(StorageError) {
         let bytes = Array(text.utf8)
-        let unfinished = Self.unfinishedName(of: name)
+        let unfinished = FileNames.beingReplaced(name)
         try create(unfinished)
         try prepare(&self, unfinished)
         try write(bytes.raw, to: unfinished, at: 0)
@@ -35,7 +35,4 @@ extension FileSystem where Self: ~Copyable {
         for name in present { try remove(name) }
         if !present.isEmpty { try syncDirectory() }
     }
-
-    /// The temporary name, which a crash may leave behind.
-    static func unfinishedName(of name: String) -> String { name + ".new" }
 }

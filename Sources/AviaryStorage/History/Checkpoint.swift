@@ -31,7 +31,7 @@ package struct Checkpoint: Hashable, Sendable {
 /// The points at which a continuous backup began, or closed a log. They date its snapshots, and reveal
 /// a missing log.
 package enum CheckpointFile {
-    package static let name = "checkpoints"
+    package static let name = StateFile.checkpoints.name
     private static let maximumBytes = 16 << 20
 
     /// Oldest first, without damaged lines.

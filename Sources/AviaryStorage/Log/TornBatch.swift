@@ -15,7 +15,7 @@ package enum TornBatch {
     }
 
     /// The file that exists from the truncation of a torn batch until the member enters an epoch.
-    package static let marker = "torn-batch"
+    package static let marker = StateFile.tornBatch.name
     /// The smallest unit that a disk writes atomically.
     package static let sectorBytes = 512
     /// A batch holds the transactions that were proposed during the previous sync.

@@ -47,10 +47,6 @@ enum FileCopy {
 
     /// Copies whichever of a member's epoch and history files exist.
     ///
-    /// A server raises `acceptedEpoch` before `currentEpoch`, so the files are read in the reverse
-    /// order: the copy's current epoch then never exceeds its accepted epoch. For the same reason,
-    /// the history id is read before the lineage.
-    ///
     /// - Returns: the names of the copied files.
     static func copyEpochs<Source: FileSystem & ~Copyable, Target: FileSystem & ~Copyable>(
         from source: borrowing Source, to target: inout Target
@@ -70,10 +66,7 @@ enum FileCopy {
         in source: borrowing Source
     ) throws(StorageError) -> [FileEntry] {
         let entries = try source.list()
-        return
-            (EpochFiles.names + [
-                HistoryFile.name, LineageFile.name, RecoveringFile.name, TornBatch.marker,
-            ])
+        return StateFile.names { $0.copying == .verbatim }
             .compactMap { name in entries.first { $0.name == name } }
     }
 }

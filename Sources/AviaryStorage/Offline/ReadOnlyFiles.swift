@@ -6,20 +6,25 @@ package struct ReadOnlyFiles<Base: FileSystem & ~Copyable>: FileSystem, ~Copyabl
 
     /// What the visible files' names begin with.
     private let prefix: String
+    private let onlyFile: String?
 
-    /// - Parameter replacement: shows only the `ReplacedFiles` with this number, under their former names.
+    /// - Parameters:
+    ///   - replacement: shows only the `ReplacedFiles` with this number, under their former names.
+    ///   - onlyFile: shows only the file with this name.
     package init(
-        _ base: consuming Base, replacement: Int? = nil, didRead: @escaping (Int) -> Void = { _ in }
+        _ base: consuming Base, replacement: Int? = nil, onlyFile: String? = nil,
+        didRead: @escaping (Int) -> Void = { _ in }
     ) {
         self.base = base
         self.didRead = didRead
+        self.onlyFile = onlyFile
         prefix = replacement.map { ReplacedFiles.name("", $0) } ?? ""
     }
 
     package var directory: String { base.directory }
 
     package func list() throws(StorageError) -> [FileEntry] {
-        try base.list().filter { $0.name.hasPrefix(prefix) }
+        try base.list().filter { $0.name.hasPrefix(prefix) && $0.name == onlyFile ?? $0.name }
             .map { FileEntry(name: String($0.name.dropFirst(prefix.count)), size: $0.size) }
     }
 

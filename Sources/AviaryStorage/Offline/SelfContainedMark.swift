@@ -4,10 +4,10 @@ package import AviaryWire
 /// would look like a `dataDir` whose log is elsewhere, and a truncated backup would look like a log
 /// that ends in an unacknowledged write.
 ///
-/// Tools write the mark into a directory that they produce. A server removes the mark at startup,
-/// because the server may log to another directory.
+/// Tools write the mark into a directory that they produce, and only a backup's has a second line. A
+/// server refuses that one. It removes any other at startup, because it may log to another directory.
 package enum SelfContainedMark {
-    package static let name = "self-contained"
+    package static let name = StateFile.selfContained.name
 
     private static let lead = "This directory holds everything up to 0x"
 
@@ -79,11 +79,5 @@ package enum SelfContainedMark {
         in files: borrowing Files
     ) throws(StorageError) -> Bool {
         try files.list().contains { $0.name == name }
-    }
-
-    package static func remove<Files: FileSystem & ~Copyable>(
-        in files: inout Files
-    ) throws(StorageError) {
-        try files.removeDurably([CheckpointFile.name, name])
     }
 }

@@ -79,7 +79,7 @@ package struct Recovery: Sendable {
     /// The name of the file with which an operator confirms that an empty database is intended. The
     /// file is in `dataLogDir`, and the code that starts a server removes it once the database
     /// exists.
-    package static let initializeFile = "initialize"
+    package static let initializeFile = StateFile.initialize.name
 
     package init(_ settings: Settings) {
         self.settings = settings

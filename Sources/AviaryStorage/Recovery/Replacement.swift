@@ -11,11 +11,11 @@ import AviaryWire
 /// If the snapshot is newer than all other data, it is renamed into place first, and Apache's
 /// server loads it. Otherwise the marker gets a name that makes Apache's startup fail.
 struct Replacement {
-    private static let marker = "replacement"
+    private static let marker = StateFile.replacement.name
     /// The marker name that stops Apache's server, which sees the file as a corrupt last log
     /// (FileTxnLog.FileTxnIterator, ZooKeeper 3.9.5), or as a log in the wrong directory. Aviary
     /// does not treat the file as a log, because of the suffix after the zxid.
-    private static let barrier = "log.7fffffffffffffff.replacement"
+    private static let barrier = StateFile.replacementBarrier.name
     static let markers = [marker, barrier]
     static let unfinishedName = FileNames.unfinished(marker)
 

@@ -24,15 +24,13 @@ package struct Epochs: Hashable, Sendable {
 /// If the log is ahead of `currentEpoch`, Apache's server starts only if `currentEpoch.tmp` names
 /// the new epoch, so `announce` writes that file. Source: QuorumPeer.loadDataBase, ZooKeeper 3.9.5.
 package enum EpochFiles {
-    static let current = "currentEpoch"
-    static let accepted = "acceptedEpoch"
+    package static let current = StateFile.currentEpoch.name
+    static let accepted = StateFile.acceptedEpoch.name
     /// The file that holds the log's epoch while the log is ahead of `currentEpoch`.
-    private static let announced = "currentEpoch.tmp"
+    private static let announced = StateFile.announcedEpoch.name
     /// A marker file that distinguishes a member's directory, which must have epoch files, from a
     /// standalone server's.
-    package static let member = "member"
-    /// The epoch files, in the order in which a copy must read them: `currentEpoch` first, because
-    /// it is raised after `acceptedEpoch`.
+    package static let member = StateFile.member.name
     package static let names = [current, accepted]
 
     /// Enough bytes for any epoch number.
@@ -122,7 +120,7 @@ package enum EpochFiles {
     private static func checkThatNoneIsLost<Files: FileSystem & ~Copyable>(
         _ name: String, _ files: borrowing Files
     ) throws(StorageError) {
-        guard try files.list().contains(where: { $0.name == member }) else { return }
+        guard try DirectoryKind(of: files).hasMemberState else { return }
         throw StorageError(
             .missing,
             "\(files.directory)/\(name) is missing, and a member that has forgotten its epochs may "
@@ -227,12 +225,7 @@ package enum EpochFiles {
     private static func removeLeftovers<Files: FileSystem & ~Copyable>(
         enteredEpoch: Int64, _ files: inout Files
     ) throws(StorageError) {
-        var leftovers = [
-            current, accepted, announced, member, LineageFile.name, HistoryFile.name,
-            RecoveringFile.name, TornBatch.marker, ServerListFile.leaderVoters.name,
-            ServerListFile.supporters.name,
-        ]
-        .map(Files.unfinishedName)
+        var leftovers = StateFile.allCases.map { FileNames.beingReplaced($0.name) }
         leftovers.append("\(accepted).tmp")
         if try epoch(announced, in: files) ?? 0 <= enteredEpoch { leftovers.append(announced) }
         for entry in try files.list() where leftovers.contains(entry.name) {

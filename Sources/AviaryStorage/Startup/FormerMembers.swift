@@ -5,7 +5,7 @@ import Zab
 /// data. It is stored in the file `former-members` next to `myid`, in the format of the
 /// `membership` file. Even an empty file shows that the server once had data.
 package struct FormerMembers: Sendable {
-    package static let name = "former-members"
+    package static let name = StateFile.formerMembers.name
 
     package let members: StoredMembership?
 

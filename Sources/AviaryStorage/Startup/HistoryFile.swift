@@ -3,7 +3,7 @@ package import AviaryWire
 /// The file that stores a member's history id: one line with the id, the epoch in which the id was
 /// generated, and a checksum.
 package enum HistoryFile {
-    package static let name = "history"
+    package static let name = StateFile.history.name
     private static let maximumByteCount = 128
 
     /// Loads the history id; nil if the file is missing or corrupt.

@@ -15,7 +15,7 @@ package import AviaryWire
 /// two copies differ, only their epoch is trusted, and only if they agree on it. The checksum
 /// covers the epochs; earlier releases wrote no checksum.
 package enum LineageFile {
-    package static let name = "lineage"
+    package static let name = StateFile.lineage.name
     /// The size limit, far above the size of a file with `Lineage.maximumCount` epochs.
     private static let maximumByteCount = 16_384
 

@@ -111,7 +111,8 @@ package struct MemberStartup: Sendable {
         if stored == nil, settings.mayReconfigure {
             _ = try dryRun(snapshots: files, logs: logFiles)
         } else {
-            try resolveMembership(stored, logged: nil, hasData: files.contains(LineageFile.name))
+            let hasData = try files.list().contains { StateFile.isData(named: $0.name) }
+            try resolveMembership(stored, logged: nil, hasData: hasData)
         }
     }
 
@@ -189,12 +190,13 @@ package struct MemberStartup: Sendable {
     private mutating func leaderList<Files: FileSystem & ~Copyable>(
         _ stored: StoredMembership?, in files: borrowing Files
     ) throws(StorageError) -> QuorumVerifier? {
-        let (names, last) = (try files.list().map(\.name), recovered.lastZxid)
+        let last = recovered.lastZxid
         guard last > .zero || recovered.currentEpoch > 0 else { return nil }
 
-        let wasNeverMember =
-            !names.contains(EpochFiles.member)
-            && (names.contains(NewestLog.fileName) || last > .zero && recovered.currentEpoch == 0)
+        // Aviary's standalone server leaves its record of the newest log, and Apache's leaves no epoch.
+        let hasRunAlone =
+            try files.contains(NewestLog.fileName) || last > .zero && recovered.currentEpoch == 0
+        let wasNeverMember = try !DirectoryKind(of: files).hasMemberState && hasRunAlone
         let soleVoter = ServerListFile.soleVoter.valid(in: recovered.currentEpoch).load(in: files)
         if try StandaloneInterlude.hasWritten(upTo: last, in: files) || wasNeverMember
             || soleVoter == [settings.server]
@@ -371,7 +373,7 @@ package struct MemberStartup: Sendable {
             if try files.contains(StoredMembership.name) { try newMembership.save(to: &files) }
         }
         try LeaderList.retireEditedList(for: membership, in: &files)
-        try files.removeDurably([StandaloneInterlude.name, ServerListFile.soleVoter.name])
+        try files.removeFiles(lasting: .untilMemberStarts)
     }
 }
 

@@ -34,10 +34,9 @@ package struct MemberState: Sendable {
     package mutating func finishRecovery<Files: FileSystem & ~Copyable>(in files: inout Files)
         throws(StorageError)
     {
-        try files.removeDurably([StandaloneInterlude.name])
-        try files.removeDurably([
-            RecoveringFile.name, Repair.marker, TornBatch.marker, ServerListFile.lostVoters.name,
-        ])
+        // A member that started damaged has not removed these yet.
+        try files.removeFiles(lasting: .untilMemberStarts)
+        try files.removeFiles(lasting: .untilEpochIsEntered)
         repair = nil
     }
 

@@ -8,12 +8,12 @@ package import AviaryWire
 /// The file has one line, such as `log.65 0x9a`. It is written only after that transaction is durable,
 /// so a crash can leave it outdated, but never ahead of the log.
 package struct NewestLog: Hashable, Sendable {
-    package static let fileName = "newest-log"
+    package static let fileName = StateFile.newestLog.name
 
     /// The zxid in the log's name.
     package let first: Zxid
     /// A transaction that the data has reached. Only a snapshot that has it can stand in for the log.
-    private let reached: Zxid
+    let reached: Zxid
 
     package var name: String { FileNames.log(first) }
 

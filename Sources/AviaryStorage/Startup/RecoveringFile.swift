@@ -1,7 +1,7 @@
 /// A marker file that a member creates when it starts without data, and removes once it has
 /// synchronized with a leader and entered that leader's epoch. See rule 1 of Sources/Zab/protocol.md.
 package enum RecoveringFile {
-    package static let name = "recovering"
+    package static let name = StateFile.recovering.name
 
     private static let text =
         "This member counts towards no quorum until it has the whole log of a leader.\n"

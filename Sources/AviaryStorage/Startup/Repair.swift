@@ -13,7 +13,7 @@ package struct Repair: Sendable {
     let acceptedEpoch: Int64
     private var hasBegun = false
 
-    package static let marker = "repairing"
+    package static let marker = StateFile.repairing.name
 
     /// Returns nil if the directory has never belonged to an ensemble member. Such a directory may
     /// hold the only copy of its data, which must not be replaced.
@@ -22,11 +22,8 @@ package struct Repair: Sendable {
         logs logFiles: borrowing Files
     ) throws(StorageError) {
         let entries = try files.list()
-        let signs = EpochFiles.names + [EpochFiles.member, LineageFile.name, Self.marker]
         let logged = Zxid(Int64(LogFile.sorted(try logFiles.list()).last?.zxid.epoch ?? 0) << 32)
-        guard logged > .zero || entries.contains(where: { signs.contains($0.name) }) else {
-            return nil
-        }
+        guard try DirectoryKind(of: files).hasEpochs || logged > .zero else { return nil }
         var known =
             try LineageFile.load(last: .zero, named: Self.marker, in: files) ?? recorded
             ?? LogSummary(last: .zero, committed: SnapshotFile.sorted(entries).last?.zxid ?? .zero)
@@ -109,9 +106,7 @@ extension StorageError {
     /// a member. Otherwise returns the error unchanged.
     package func advising<Files: FileSystem & ~Copyable>(for files: borrowing Files) -> StorageError
     {
-        guard isDamage, (try? LineageFile.load(last: .zero, in: files)) != nil,
-            (try? SelfContainedMark.exists(in: files)) != true
-        else { return self }
+        guard isDamage, (try? DirectoryKind(of: files)) == .member else { return self }
         return StorageError(
             code,
             "\(finding); check that the log directory is right. If so, do not truncate or restore this member's files "

@@ -3,21 +3,21 @@ package import AviaryWire
 /// A file with one line: some servers' ids, and a checksum. A member can start without it.
 package struct ServerListFile: Sendable {
     /// The members known to support Keeper's extensions.
-    package static let supporters = ServerListFile(name: "keeper-extensions")
+    package static let supporters = ServerListFile(.keeperExtensions)
     /// See `LogSummary.leaderVoters`.
-    package static let leaderVoters = ServerListFile(name: "leader-voters")
+    package static let leaderVoters = ServerListFile(.leaderVoters)
     /// The voters whose data an operator has declared lost with `aviary data accept-loss`, or has given
     /// up with `aviary data recover-quorum`.
-    package static let lostVoters = ServerListFile(name: "lost-voters")
+    package static let lostVoters = ServerListFile(.lostVoters)
     /// Release 2.0.0 wrote this server's id here if it had run alone. A start moves it to `leaderVoters`.
-    package static let soleVoter = ServerListFile(name: "sole-voter")
+    package static let soleVoter = ServerListFile(.soleVoter)
 
     package let name: String
     /// Covered by the checksum, but not stored.
     private var scope = ""
     private static let maximumByteCount = 64 << 10
 
-    private init(name: String) { self.name = name }
+    private init(_ file: StateFile) { name = file.name }
 
     /// This file, valid only while the member's current epoch is this one. A server that ignores
     /// the file would otherwise leave it behind for a later outage.

@@ -7,7 +7,7 @@ import Zab
 /// ensemble's. The file `standalone` holds the last zxid before the standalone server started,
 /// and the word `loss` if the sessions of that time have to end.
 package enum StandaloneInterlude {
-    static let name = "standalone"
+    static let name = StateFile.standalone.name
     private static let maximumByteCount = 32
 
     private static let lossMark = " loss"
@@ -17,7 +17,7 @@ package enum StandaloneInterlude {
         with tree: borrowing DataTree, on server: ServerID, in files: inout Files,
         _ notes: inout [StartupNote]
     ) throws(StorageError) {
-        guard try files.contains(EpochFiles.member) else { return }
+        guard try DirectoryKind(of: files).hasMemberState else { return }
         let last = tree.lastProcessedZxid
         if try !files.contains(name) {
             // Without sessions nothing needs to be written, so the member can still rejoin as it is.
@@ -64,11 +64,6 @@ package enum StandaloneInterlude {
             let number = Int64(text.dropLast(lossMark.count), radix: 16)
         else { return nil }
         return Zxid(number).epoch == tree.lastProcessedZxid.epoch ? Zxid(number) : nil
-    }
-
-    /// Whether the files of a directory show no member of Aviary's since its last standalone server.
-    package static func isStandalone(_ names: [String]) -> Bool {
-        !names.contains(EpochFiles.member) || names.contains(name)
     }
 
     /// Whether a standalone server has written since the member last ran.

@@ -17,7 +17,7 @@ package struct StoredMembership: Hashable, Sendable {
     package private(set) var committed: EnsembleConfiguration
     package private(set) var proposed: EnsembleConfiguration?
 
-    package static let name = "membership"
+    package static let name = StateFile.membership.name
     fileprivate static let voterListPrefix = "voters "
     private static let separator = "\n--\n"
     private static let maximumByteCount = 4 * EnsembleConfiguration.maximumTextBytes

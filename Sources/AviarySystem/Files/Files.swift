@@ -11,8 +11,6 @@ package struct FileStatus: Sendable {
     package let owner: UInt32
     package let group: UInt32
     package let isDirectory: Bool
-    /// The space that the file takes on its disk.
-    package let allocatedBytes: Int
 }
 
 package enum FileKind: Hashable {
@@ -28,6 +26,17 @@ package enum FileKind: Hashable {
 /// Operations on paths.
 package enum Files {
     package static func exists(_ path: String) -> Bool { unsafe access(path, F_OK) == 0 }
+
+    /// Unlike `!exists`, this is false if a permission or a disk error hides the path.
+    package static func isAbsent(_ path: String) -> Bool {
+        unsafe access(path, F_OK) != 0 && errno == ENOENT
+    }
+
+    /// The path itself, or the nearest directory above it that this user can see.
+    package static func visibleAncestor(of path: String) -> String {
+        let parent = directory(of: path)
+        return exists(path) || parent == path ? path : visibleAncestor(of: parent)
+    }
 
     /// The directory that contains a path: `.` for a bare name, and `/` for the root and its entries.
     /// Only the text counts, so links are not resolved, and a trailing slash is not ignored.
@@ -52,8 +61,7 @@ package enum Files {
         return FileStatus(
             device: file.device, inode: file.inode, size: Int(file.size), modified: file.modified,
             mode: file.mode,
-            owner: file.owner, group: file.group, isDirectory: file.is_directory != 0,
-            allocatedBytes: Int(file.allocated))
+            owner: file.owner, group: file.group, isDirectory: file.is_directory != 0)
     }
 
     /// The sorted names of a directory's entries; nil if the directory cannot be read.

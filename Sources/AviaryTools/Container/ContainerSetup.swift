@@ -107,7 +107,7 @@ package struct ContainerSetup: ParsableArguments {
     /// Writes `myid`, unless that file already exists.
     private func writeID(ofPod pod: String?, variable: String?, _ values: [String: String]) throws {
         let dataDir = values["dataDir"].flatMap { $0.hasPrefix("/") ? $0 : nil } ?? paths.dataDir
-        let path = "\(dataDir)/myid"
+        let path = "\(dataDir)/\(StateFile.myid.name)"
         if let existing = try FileText.read(path)?.filter({ !$0.isWhitespace }) {
             if pod == nil, let variable, Int64(variable.trimmed) != Int64(existing) {
                 writeToStandardError(

@@ -13,13 +13,6 @@ struct PodVolume {
     let dataDir: String
     private let logDir: String
 
-    /// The files that a member has even if it has never had a leader, and that therefore do not
-    /// count as data. A member that has had a leader also has a `lineage` file.
-    private static let filesWithoutData = [
-        "snapshot.0", "acceptedEpoch", "currentEpoch", "member", StoredMembership.name,
-        RecoveringFile.name, HistoryFile.name,
-    ]
-
     init(_ paths: ContainerPaths) {
         dataDir = paths.dataDir
         logDir = paths.logDir ?? paths.dataDir
@@ -33,7 +26,7 @@ struct PodVolume {
         for directory in [snapshots, "\(logDir)/\(Recovery.versionDirectory)"]
         where FileKind(directory) != .absent {
             let files = try PosixFiles(reading: directory).list()
-            if files.contains(where: { !Self.filesWithoutData.contains($0.name) }) { return true }
+            if files.contains(where: { StateFile.isData(named: $0.name) }) { return true }
         }
         return false
     }
@@ -60,9 +53,9 @@ struct PodVolume {
                     pods.members.contains { $0.addresses == known.addresses }
                 }
                 if isSameEnsemble { start = stored.with(stored.member(own) ?? assumed.member(own)) }
-            } else {
-                // Apache's data has no history file, so this pod has founded the ensemble.
-                if try files.contains(HistoryFile.name) {
+            } else if case let kind = try DirectoryKind(of: files), kind != .backup {
+                // Unless the data is Apache's, this pod has bootstrapped the ensemble.
+                if kind.hasMemberState {
                     start = EnsembleConfiguration(members: pods.members)
                 }
                 try StoredMembership(committed: start).save(to: &files)
@@ -82,7 +75,7 @@ struct PodVolume {
     /// Starts a new history, from an empty tree or a backup. The volume must have no data.
     func found(from backup: String?) throws {
         var files = try PosixFiles(directory: snapshots)
-        for file in try files.list() where Self.filesWithoutData.contains(file.name) {
+        for file in try files.list() where !StateFile.isData(named: file.name) {
             try files.remove(file.name)
         }
         // Remove leftovers of an earlier attempt: every container's first process has the same pid,

@@ -32,7 +32,6 @@ struct aviary_file {
     unsigned group;
     int is_regular;
     int is_directory;
-    long long allocated;
     unsigned long long device;
 };
 

@@ -32,7 +32,7 @@ DIFFERENCES = (
     (r'monitor ((log|\w+_dir)_writable|disk_(free|size)_bytes|sequence_numbers_used_percent): added', "They are Aviary's own."),
     (r'monitor (memory_\w+|\w*election_\w+_total|leader_(id|losses|round_trip_seconds)|possible_data_loss): added',
      "They are Aviary's own."),
-    (r'monitor (slow_requests_total|flags_unconfirmed|standard_response_max_bytes): added',
+    (r'monitor (slow_requests_total|standard_response_max_bytes): added',
      "They are Aviary's own, for aviary doctor."),
     (r'monitor (root_(open|locked)|large_(responses|proposals)_total): added', "They are Aviary's own, for aviary doctor."),
     (r'monitor (keeper_extensions|backup_\w+|snapshot_failed|jute_maxbuffer_bytes): added', "They are Aviary's own."),

@@ -58,6 +58,62 @@ class BackupCase(FeedCase):
         return {path for path in feed.subtree(server, "/") if not path.startswith("/zookeeper")} - {"/"}
 
 
+class Diverged(BackupCase):
+    def lose_data(self, server):
+        server.kill()
+        shutil.rmtree(server.data / "version-2")
+        return server.start()
+
+    def test_the_latest_state_needs_a_chosen_history(self):
+        server = self.standalone()
+        backup = self.follow(server)
+        self.write(server, "/kept")
+        moment = now()
+        self.write(server, "/last")
+        self.lose_data(server)
+        backup.wait_for(event="setAside")
+        self.write(server, "/registered")
+
+        self.ends(0, "backup", "--all", self.backup, "all")
+        for source in (self.backup, "all"):
+            for words in (("restore", source, "new"), ("restore", source, "new", "--to-time", "2100-01-01"),
+                          ("backup", source, "new"), ("snapshot", source, "--replay"),
+                          ("data", "restore-subtree", source, "/registered", "--server", server.hosts)):
+                run = self.run_tool(*words)
+                self.assertEqual(1, run.returncode, run)
+                self.assertRegex(run.stderr, r"diverged-\w+/version-2  6 nodes, .*\n.*/version-2  5 nodes")
+                self.assertFalse((self.folder / "new").exists())
+
+        earlier, = self.backup.glob("diverged-*")
+        self.assertEqual({"/kept"}, self.names(self.restored("--to-time", moment)))
+        self.assertEqual({"/kept", "/last"}, self.names(self.restored(source=f"all/{earlier.name}")))
+        self.assertEqual({"/registered"}, self.names(self.restored(source=self.backup / "version-2")))
+        earlier.rename(self.folder / "elsewhere")
+        self.assertEqual({"/registered"}, self.names(self.restored()))
+
+    def test_damage_does_not_hide_the_divergence(self):
+        server = self.standalone()
+        backup = self.follow(server)
+        backup.wait_for(event="ready")
+        self.write(server, "/kept")
+        backup.kill()
+        for log in self.backup.glob("version-2/log.*"):
+            log.unlink()
+        self.assertIn("diverged-", self.follow(self.lose_data(server)).wait_for(event="setAside")["message"])
+
+    def test_purged_logs_do_not_hide_the_divergence(self):
+        server = self.standalone(QUICK_PURGES)
+        backup = self.follow(server)
+        self.write(server, "/kept")
+        backup.kill()
+
+        client = self.lose_data(server).client()
+        client.create("/registered")
+        while (server.data / "version-2/log.1").exists():
+            bulk.complete(client, [operations.set_data("/", b"")] * 100)
+        self.assertIn("diverged-", self.follow(server).wait_for(event="setAside")["message"])
+
+
 class Restoring(BackupCase):
     def test_a_zxid_is_refused_only_if_two_diverged_histories_contain_it(self):
         server = self.standalone()
@@ -104,7 +160,14 @@ class Restoring(BackupCase):
         server = self.standalone()
         self.follow(server).wait_for(event="ready")
         self.write(server, "/logged")
-        self.assertEqual({"/logged"}, self.names(self.restored(template="apache")))
+        apache = self.restored(template="apache")
+        self.assertEqual({"/logged"}, self.names(apache))
+
+        # With Apache's writes, it is a server's data.
+        apache.client().create("/later")
+        apache.kill()
+        apache.template = harness.server_template()
+        self.assertEqual({"/logged", "/later"}, self.names(apache.start()))
 
     def test_the_server_exports_how_far_the_backup_is_synced(self):
         server = self.standalone()
@@ -269,7 +332,7 @@ class Ranges(BackupCase):
         for path, moment in moments.items():
             self.assertEqual({path}, self.names(self.restored("--to-time", moment, source="copy")))
         self.ends(1, "restore", "copy", "new", "--to-time", between)
-        self.assertFalse(self.value("restore", "copy", "new", "--dry-run", "--to-time", later)["exact"])
+        self.assertFalse(self.value("restore", "copy/version-2", "new", "--dry-run", "--to-time", later)["exact"])
 
         shutil.copytree(self.backup / "version-2", self.backup / "diverged-20260101T000000Z/version-2")
         run = self.run_tool("restore", self.backup, "new", "--to-time", moments["/second"])
@@ -300,14 +363,21 @@ class Ranges(BackupCase):
         self.follow(server).wait_for(event="damagedFile")
         wait_until(lambda: "\naviary_backup_damaged_files 1" in self.http.ask("/metrics")[2])
 
-    def test_a_server_refuses_a_running_backup_and_warns_in_a_stopped_one(self):
+    def test_a_server_refuses_the_backup_whether_or_not_it_runs(self):
         intruder = harness.Server((f"dataDir={self.backup}",))
         self.addCleanup(intruder.stop)
-        backup = self.follow(self.standalone())
+        server = self.standalone()
+        backup = self.follow(server)
         backup.wait_for(event="ready")
-        self.assertIn("still being written", self.run_tool("server", intruder.configuration).stderr)
+        mark = (self.backup / "version-2/self-contained").read_text()
+        self.write(server, "/logged")
+        self.assertIn("aviary restore", self.run_tool("server", intruder.configuration).stderr)
+
+        # It was killed between its first log and its mark.
         backup.kill()
-        self.assertIn("was a continuous backup", intruder.start().log_text())
+        (self.backup / "version-2/self-contained").write_text(mark)
+        self.assertIn("aviary restore", self.run_tool("server", intruder.configuration).stderr)
+        self.follow(server).wait_for(event="connected")
 
     def test_a_connected_stream_keeps_the_log_that_it_needs(self):
         server = self.standalone(QUICK_PURGES)

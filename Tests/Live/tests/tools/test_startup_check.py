@@ -8,7 +8,6 @@ import subprocess
 import unittest
 
 import harness
-from harness import bulk
 from harness.marks import only_aviary
 from harness.tools import UNPRIVILEGED, ToolCase, binary
 
@@ -239,24 +238,24 @@ class Permissions(ToolCase):
 
 @only_aviary
 class UnresolvedFlags(ToolCase):
-    def test_a_guess_stays_serious_until_the_flags_are_accepted(self):
+    def test_only_data_that_aviary_has_served_starts_with_them(self):
         server = harness.Server()
         self.addCleanup(server.stop)
         server.start().client().abandon()
-        (server.directory / "java.env").write_text('SERVER_JVMFLAGS="-Xmx2g $JMX_OPTS"')
-
-        def restart():
-            server.kill()
-            return bulk.monitored(server.start(), "flags_unconfirmed")
-
-        self.assertEqual(0, restart())
-        (server.data / "version-2/served").unlink()
-        self.assertEqual([1, 1], [restart(), restart()])
-        doctor = self.run_tool("doctor", server.hosts, "--only", "unresolved-flags", "--seconds", "0", "--json")
-        self.assertRegex(doctor.stdout, 'acceptUnresolvedFlags.*"severity":"serious"')
         server.kill()
-        shutil.rmtree(server.data / "version-2")
+        (server.directory / "java.env").write_text('SERVER_JVMFLAGS="-Xmx2g $JMX_OPTS"')
+        served = server.data / "version-2/served"
+        for text in ("confirmed", "guessed"):
+            served.write_text(text)
+            server.log.unlink()
+            self.assertIn("SECURITY SETTINGS MAY BE MISSING", server.start().log_text())
+            server.kill()
+
+        # Now the files look like a copy of Apache's, whose log is not sparse.
+        served.unlink()
+        with self.assertRaisesRegex(harness.StartRefused, "set acceptUnresolvedFlags=true"):
+            server.start()
         self.assertIn("acceptUnresolvedFlags", self.run_tool("config", "check", server.configuration).stderr)
         with server.configuration.open("a") as file:
             file.write("\nacceptUnresolvedFlags=true\n")
-        self.assertEqual(0, bulk.monitored(server.start(), "flags_unconfirmed"))
+        server.start()

@@ -193,7 +193,8 @@ class Undo(HistoryCase):
 
         follower.kill()
         shutil.copytree(backup / "version-2", backup / "diverged-20260101T000000Z/version-2")
-        self.assert_restores(self.undo(1, source=backup))
+        self.assertIn("name one of these histories", self.undo(1, source=backup))
+        self.assert_restores(self.undo(1, source=backup / "version-2"))
 
 
 class MissingLogs(HistoryCase):
