@@ -73,7 +73,8 @@ package struct Server: Sendable {
         core.standaloneLossPoint = data.lossPoint
         let disk = DiskThreads(
             locks: data.locks, log: data.log, snapshots: data.snapshots, member: data.member,
-            configuration, statistics: data.statistics, logger: logger
+            neededFiles: data.neededFiles, configuration, statistics: data.statistics,
+            logger: logger
         ) { failed(LaunchError(message: $0.message, exitCode: 1)) }
         let driver = ServerDriver(
             core: core, loops: loops, disk: disk,
@@ -142,6 +143,7 @@ package struct Server: Sendable {
             driver.tidyMemory()
             disk.lookAtHealth(of: driver)
             disk.retrySnapshotIfDue(driver)
+            disk.replaceLostFiles(driver)
             driver.reportHeldBack()
         }
         loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
@@ -214,6 +216,8 @@ package struct Server: Sendable {
     ///
     /// - Parameter isUrgent: ends the drain early.
     package func drain(until isUrgent: () -> Bool) async {
+        // If a deleted log is closed now, the stop can still learn that its end is committed.
+        disk.replaceLostFiles(driver)
         await closePorts()
         while !driver.enter({ core, effects, now in
             core.drain(at: now, isUrgent: isUrgent(), into: &effects)

@@ -7,16 +7,26 @@ import Zab
 
 /// The data and log directories of a server, locked, recovered and ready to be written.
 struct DataDirectory: ~Copyable {
-    struct Locks: ~Copyable {
-        let data: DirectoryLock
+    struct Locks: ~Copyable, Sendable {
+        var data: LockedDirectory
         /// The lock on the log directory; nil if the log is in the data directory.
-        let log: DirectoryLock?
+        var log: LockedDirectory?
+
+        mutating func reclaim() throws(StorageError) {
+            try data.reclaim()
+            try log?.reclaim()
+        }
+
+        /// The logs come first, because a purge removes them only after a newer snapshot exists.
+        func names() throws(StorageError) -> [String] { try (log?.names() ?? []) + data.names() }
     }
 
     let locks: Locks
     let tree: DataTree
     let log: TransactionLog<PosixFiles>
     let snapshots: SnapshotStore<PosixFiles>
+    /// Nil if the files are damaged, or have no snapshot.
+    let neededFiles: NeededFiles?
     /// The number of transactions replayed from the log.
     let replayed: Int
     let statistics: DiskStatistics
@@ -74,13 +84,13 @@ struct DataDirectory: ~Copyable {
     init(_ configuration: ServerConfiguration) throws(StorageError) {
         let (dataPath, logPath) = (configuration.snapshotDirectory, configuration.logDirectory)
         var dataFiles = try PosixFiles(directory: dataPath)
-        let dataLock = try DirectoryLock(dataFiles)
+        let dataLock = try LockedDirectory(dataFiles)
         try configuration.checkForBackup()
         try NewestLog.check(snapshots: dataPath, logs: logPath)
         let hadLogDirectory = Files.exists(logPath)
         var logFiles = try PosixFiles(directory: logPath)
         let areApart = logFiles.directory != dataFiles.directory
-        let locks = Locks(data: dataLock, log: areApart ? try DirectoryLock(logFiles) : nil)
+        let locks = Locks(data: dataLock, log: areApart ? try LockedDirectory(logFiles) : nil)
         var notes: [StartupNote] = []
         try Self.checkSync(of: dataFiles, &notes)
         if areApart { try Self.checkSync(of: logFiles, &notes) }
@@ -118,6 +128,10 @@ struct DataDirectory: ~Copyable {
         // entry.
         if recovery.isNew { try store.write(tree.snapshot) }
 
+        let needed =
+            startup?.repair == nil
+            ? NeededFiles(among: try locks.names(), upTo: tree.lastProcessedZxid) : nil
+
         var member: MemberFiles?
         if let startup {
             // The `initialize` file is valid for one start only.
@@ -136,6 +150,7 @@ struct DataDirectory: ~Copyable {
             sizeLimitBytes: configuration.txnLogSizeLimitKiB << 10,
             lastZxid: tree.lastProcessedZxid)
         snapshots = store
+        neededFiles = needed
         self.locks = locks
         recovered = startup?.recovered ?? QuorumPeer.Recovered(lastZxid: tree.lastProcessedZxid)
         self.statistics = statistics

@@ -14,6 +14,13 @@ extension DiskThreads {
     /// other error leaves the disk's state unknown.
     func carryOut(_ order: StepEffects.Disk, _ driver: ServerDriver) -> Bool {
         if order.cancelsSnapshots { cancelSnapshots() }
+        if case .release = order { return true }
+
+        let rewritesHistory =
+            switch order {
+            case .truncate, .reloadTree, .installSnapshot, .quarantine: true
+            default: false
+            }
         let need: Purger.Store.Need? =
             switch order {
             case .truncate, .reloadTree: nil
@@ -25,7 +32,9 @@ extension DiskThreads {
         }
         return retry(driver, while: isTransient, needing: need ?? .markers) {
             () throws(StorageError) in
-            try attempt(order, driver)
+            try changingFiles(rewritesHistory: rewritesHistory) { () throws(StorageError) in
+                try attempt(order, driver)
+            }
         }
     }
 
@@ -59,7 +68,6 @@ extension DiskThreads {
             } else {
                 driver.done(event)
             }
-        case .release: break
         case .reloadTree:
             logger.notice(
                 "the leader's snapshot did not arrive; reloading this member's own data")
@@ -69,8 +77,8 @@ extension DiskThreads {
             try install(snapshot, driver)
             noteSnapshotWritten()
             driver.snapshotInstalled()
-        case .append, .rollLog, .writeSnapshot, .noteCommitted:
-            preconditionFailure("handled by `carryOutOrders`")
+        case .append, .rollLog, .writeSnapshot, .noteCommitted, .release:
+            preconditionFailure("handled by the callers")
         }
     }
 

@@ -3,6 +3,7 @@ import AviaryCore
 import AviaryStorage
 import AviarySystem
 import AviaryWire
+import Dispatch
 import Logging
 import NIOCore
 import NIOPosix
@@ -24,8 +25,12 @@ final class DiskThreads: Sendable {
     let dataDirHealth = Mutex(Health())
     /// For `dataDir`, and then for `dataLogDir` if that is another directory.
     private let probes: [DirectoryProbe]
-    /// The directory locks; nil once the threads have ended.
-    private let locks: Mutex<DataDirectory.Locks?>
+    let inventory: Mutex<Inventory>
+    /// Nil while the files are damaged, or have no snapshot.
+    let neededFiles: Mutex<NeededFiles?>
+    /// Looks for deleted files, so that the log never waits for a listing of `dataDir`.
+    let fileCheckQueue = DispatchQueue(label: "aviary.files")
+    let isCheckingFiles = Atomic(false)
     let log: Mutex<TransactionLog<PosixFiles>>
     let snapshots: Mutex<SnapshotStore<PosixFiles>>
     /// An ensemble member's additional files; nil in a standalone server.
@@ -55,11 +60,14 @@ final class DiskThreads: Sendable {
         locks: consuming sending DataDirectory.Locks,
         log: consuming sending TransactionLog<PosixFiles>,
         snapshots: consuming sending SnapshotStore<PosixFiles>,
-        member: consuming sending MemberFiles?, _ configuration: ServerConfiguration,
+        member: consuming sending MemberFiles?, neededFiles: NeededFiles?,
+        _ configuration: ServerConfiguration,
         statistics: DiskStatistics, logger: Logger,
         failed: @escaping @Sendable (StorageError) -> Void
     ) {
-        self.locks = Mutex(locks)
+        let copies = StateCopies(dataDir: configuration.dataDir)
+        inventory = Mutex(Inventory(locks: consume locks, copies: copies))
+        self.neededFiles = Mutex(neededFiles)
         self.log = Mutex(log)
         self.snapshots = Mutex(snapshots)
         self.member = Mutex(member)
@@ -98,7 +106,7 @@ final class DiskThreads: Sendable {
 
     /// Stops the threads after pending log writes have finished, and unlocks the directories.
     func stop(_ driver: ServerDriver) async throws {
-        defer { locks.withLock { $0 = nil } }
+        defer { inventory.withLock { $0.locks = nil } }
         // A shutdown cancels work that has not begun. That may include writes which a quorum has committed.
         await withCheckedContinuation { done in logThread.submit { _ in done.resume() } }
         try await logThread.shutdownGracefully()
@@ -106,7 +114,10 @@ final class DiskThreads: Sendable {
         try await noteThread.shutdownGracefully()
         try await historyThread.shutdownGracefully()
         try await snapshotThread.shutdownGracefully()
-        if let committed = try await driver.settledCommitPoint() { recordAtStop(committed) }
+
+        let committed = try await driver.settledCommitPoint()
+        replaceLostFilesAtStop(driver)
+        if let committed { recordAtStop(committed) }
     }
 
     /// Wakes the idle log thread to execute the driver's pending operations.
@@ -162,7 +173,7 @@ final class DiskThreads: Sendable {
             recordNewLog()
             driver.persisted(last)
         case .enterEpoch(let zxid):
-            return persist(driver) { log throws(StorageError) in
+            return persist(driver, changesState: true) { log throws(StorageError) in
                 try member.withLock { member throws(StorageError) in
                     try member?.enterEpoch(of: zxid, &log)
                 }
@@ -180,18 +191,28 @@ final class DiskThreads: Sendable {
 
     /// Retries a log operation until it succeeds. Appended entries are kept meanwhile.
     ///
+    /// - Parameter changesState: whether it also writes small files.
     /// - Returns: false if the server stops, or the failure is permanent.
     private func persist(
-        _ driver: ServerDriver,
+        _ driver: ServerDriver, changesState: Bool = false,
         _ body: (inout TransactionLog<PosixFiles>) throws(StorageError) -> Void
     ) -> Bool {
         health.withLock { $0.busySince = Clock.now.monotonicMilliseconds }
+        func attempt() throws(StorageError) {
+            try log.withLock { log throws(StorageError) in
+                try body(&log)
+                guard let newest = log.newest else { return }
+                let isOpen = log.isOpen
+                neededFiles.withLock { $0?.note(newest, isOpen: isOpen) }
+            }
+        }
+
         let isTransient = { (error: StorageError) in error.code == .failed }
         return retry(
             driver, while: isTransient,
             needing: .log(byteCount: log.withLock { $0.pendingByteCount })
         ) { () throws(StorageError) in
-            try log.withLock { log throws(StorageError) in try body(&log) }
+            if changesState { try changingFiles(attempt) } else { try attempt() }
         }
     }
 

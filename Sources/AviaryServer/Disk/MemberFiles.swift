@@ -73,6 +73,9 @@ struct MemberFiles: ~Copyable, Sendable {
         if isDurable { try epochFiles.sync(LineageFile.name) }
     }
 
+    /// Makes the next `note` open the file by its name.
+    mutating func closeLineage() throws(StorageError) { try epochFiles.close(LineageFile.name) }
+
     /// See `TransactionLog.enterEpoch`.
     mutating func enterEpoch(
         of zxid: Zxid, _ log: inout TransactionLog<PosixFiles>

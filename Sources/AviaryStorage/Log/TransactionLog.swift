@@ -57,6 +57,9 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
         return NewestLog(first: lastOpened, reached: lastZxid)
     }
 
+    /// Whether the next transaction goes into the file that was written last.
+    package var isOpen: Bool { current != nil }
+
     /// Buffers a transaction for the next `flush`.
     ///
     /// - Precondition: the zxid is higher than all before it.
@@ -119,6 +122,7 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
         precondition(current == nil, "the file before is closed")
         precondition(firstPending == nil, "nothing waits to be written")
         lastZxid = zxid
+        lastOpened = nil
     }
 
     /// Truncates a file to its last synced position after an error, and closes it.
