@@ -24,6 +24,8 @@ PIP = (sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check", "-
 CLIENTS = ("kazoo==2.11.0", "pytest>=9", "pytest-xdist>=3.8", "selenium", "pure-sasl", "gevent", "eventlet", "objgraph")
 # kazoo's harness makes its key stores with these, and with a class that later releases of pyOpenSSL lack.
 KEY_STORES = ("pyjks==20.0.0", "pyOpenSSL==24.3.0")
+# Draws the sequences of the drawn tests. A seed means the same sequences only in one release.
+HYPOTHESIS = ("hypothesis==6.179.0",)
 # For kazoo's Kerberos logins. It is compiled against libkrb5-dev, so it may fail by itself.
 KERBEROS = ("pykerberos==1.2.4",)
 
@@ -188,7 +190,7 @@ def install_debian(packages: dict[str, str]) -> None:
 
 def activate() -> None:
     """Makes the cache visible to this process and its children. Variables that are set already win."""
-    for folder in (str(python_folder(packages)) for packages in (KEY_STORES, KERBEROS, CLIENTS)):
+    for folder in (str(python_folder(packages)) for packages in (KEY_STORES, KERBEROS, HYPOTHESIS, CLIENTS)):
         if folder not in sys.path:
             sys.path.insert(1, folder)
             os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [folder, os.environ.get("PYTHONPATH")]))
@@ -202,6 +204,7 @@ def install() -> None:
     parts: dict[str, Callable[[], object]] = {
         "Debian packages": lambda: install_debian(pip | DEBIAN_PACKAGES),
         "pytest and kazoo": lambda: install_python(*CLIENTS),
+        "Hypothesis": lambda: install_python(*HYPOTHESIS),
         "pyjks and pyOpenSSL": lambda: install_python(*KEY_STORES),
         "pykerberos": lambda: install_python(*KERBEROS),
         "Apache ZooKeeper 3.9.5 and Curator": lambda: populate(JARS, extract_jars),

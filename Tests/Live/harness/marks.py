@@ -13,6 +13,8 @@ CURATOR_JARS = os.environ.get('CURATOR_JARS', '')
 
 needs_kazoo = unittest.skipUnless(
     harness.optional('kazoo'), 'the Python package kazoo is not installed')
+needs_hypothesis = unittest.skipUnless(
+    harness.optional('hypothesis'), 'the Python package hypothesis is not installed')
 needs_apache = unittest.skipUnless(
     harness.has_apache(), "java or Apache's jars are not installed (Debian package zookeeper)")
 needs_apache_39 = unittest.skipUnless(
