@@ -444,7 +444,7 @@ class Trees(ShellCase):
         for line, reason in {
                 '{"kind":"persistent"}': '"path" is missing',
                 '{"path":"/","kind":"Persistent"}': 'persistent, container, ttl',
-                '{"path":"/","kind":"ttl"}': '"ttlMilliseconds" is missing',
+                '{"path":"/","data":"","kind":"ttl"}': '"ttlMilliseconds" is missing',
                 '{"path":"/","data":5}': '"data"', '{"path":"/","acl":[["r"]]}': '"acl"',
                 '{"path":"/",': 'JSON'}.items():
             self.assertIsNone(self.imported(line), line)

@@ -39,7 +39,8 @@ class SubtreeCase(ToolCase):
         return subprocess.run(command, text=True, capture_output=True, timeout=60, cwd=self.folder)
 
     def write(self, lines):
-        (self.folder / 'nodes').write_text(''.join(json.dumps({'format': 2, **line}) + '\n' for line in lines))
+        text = ''.join(json.dumps({'format': 2, 'data': None, **line}) + '\n' for line in lines)
+        (self.folder / 'nodes').write_text(text)
 
     def load(self, top, lines, *options):
         self.write(lines)

@@ -357,7 +357,8 @@ class Backups(ToolCase):
         self.ends(1, 'restore', 'all', 'late', '--to-zxid', hex(last + 1))
         self.moves(last, changes)
         self.serves(f'at-{targets[0]}', self.model(changes, targets[0]))
-        self.serves('all', self.model(changes, last))
+        self.ends(0, 'restore', 'all', 'latest')
+        self.serves('latest', self.model(changes, last))
         if harness.has_apache():
             self.serves(f'at-{targets[1]}', self.model(changes, targets[1]), 'apache')
 
