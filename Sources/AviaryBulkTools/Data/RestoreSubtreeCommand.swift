@@ -199,7 +199,9 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
                     "\(dryRun ? "would restore" : "restored") \(path.path.shown) as of \(restore.zxid): "
                         + "\(count(.create)) created, \(count(.overwrite)) overwritten, \(kept) kept"
                 ))
-            if kept > 0 { output.line("--overwrite also replaces the nodes marked with !") }
+            if kept > 0, !overwrite {
+                output.line("--overwrite also replaces the nodes marked with !")
+            }
             if acls.keptClosedCount > 0 {
                 output.line(
                     "it would open \(acls.keptClosedCount) of them to every client; preview that with --dry-run"

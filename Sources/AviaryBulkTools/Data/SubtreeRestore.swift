@@ -171,7 +171,7 @@ struct SubtreeRestore: Sendable {
     /// Gives each node that `ClosedNodes` protects its live ACL in place of the backup's, both in these
     /// changes and for later plans.
     ///
-    /// - Returns: a note on each such node that would have been overwritten.
+    /// - Returns: a note on each such node.
     mutating func keepClosedNodes(among changes: inout [Change], _ zk: ZooKeeper) async -> [String]
     {
         let isAtStake = { (change: Change) in
@@ -182,16 +182,16 @@ struct SubtreeRestore: Sendable {
 
         var kept: [Path: Node] = [:]
         var notes: [String] = []
-        changes = changes.compactMap { change in
+        changes = changes.map { change in
             let (old, acl) = (change.node, change.liveACL)
             guard isAtStake(change), closed.keepsACL(acl, of: old.path, insteadOf: old.acl) else {
                 return change
             }
-            if change.action == .overwrite { notes.append(closed.note(on: old.path)) }
+            notes.append(closed.note(on: old.path))
             let node = Node(path: old.path, data: old.data, acl: acl, stat: old.stat)
             kept[old.path] = node
-            return change.hasSameData
-                ? nil : Change(node: node, action: change.action, live: change.live, liveACL: acl)
+            let action = change.hasSameData ? .keep : change.action
+            return Change(node: node, action: action, live: change.live, liveACL: acl)
         }
         nodes = nodes.map { kept[$0.path] ?? $0 }
         return notes

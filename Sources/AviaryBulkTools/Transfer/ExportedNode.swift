@@ -18,6 +18,8 @@ struct ExportedNode {
     /// Whether `data` was decoded as base64 but the result is not UTF-8, so it may have been plain
     /// text.
     let isDoubtful: Bool
+    /// Whether `export` wrote the line, so that its ACL is a record, and not somebody's choice.
+    let isExported: Bool
 
     typealias Kind = ExportLine.Kind
 
@@ -64,6 +66,7 @@ struct ExportedNode {
         (path, kind, acl, ttl) = (members.path, members.kind, members.acl, members.ttl)
         createdChildren = members.createdChildren
         let hasBase64 = isOld && members.hasOldKeys
+        isExported = members.hasFormat || hasBase64
         data = try members.bytes(isBase64: hasBase64)
         isDoubtful = hasBase64 && data.map { String(validating: $0, as: UTF8.self) == nil } ?? false
         if kind == .ttl && ttl == nil {
@@ -97,6 +100,7 @@ private struct Members: Decodable {
     let createdChildren: Int64
     /// Whether the line has the keys that every line of version 0.1 had.
     let hasOldKeys: Bool
+    let hasFormat: Bool
     private let text: String?
     private let base64: String?
 
@@ -141,6 +145,7 @@ private struct Members: Decodable {
         if keys.contains("acl") {
             acl = try Self.acl((try? all.decode(ExportedACL.self, forKey: "acl"))?.entries ?? [])
         }
+        hasFormat = keys.contains("format")
         hasOldKeys = !keys.contains("base64") && keys.contains("kind") && keys.contains("acl")
 
         // A missing value would be written as null, which erases that of an existing node.

@@ -38,6 +38,7 @@ package struct ImportPlan {
         /// Whether the ACL replaces an existing node's. Not for the root, nor for a line without one, whose
         /// default would open the node.
         var replacesACL: Bool
+        let isExported: Bool
         /// Nil if the data is null, or is not kept in memory.
         let data: [UInt8]?
         let dataByteCount: Int
@@ -163,7 +164,7 @@ package struct ImportPlan {
                 Entry(
                     target: target, parent: parent, isRepeated: isRepeated, lineNumber: line.number,
                     lineHash: line.hash, attributes: attributes,
-                    replacesACL: target != .root && node.acl != nil,
+                    replacesACL: target != .root && node.acl != nil, isExported: node.isExported,
                     data: keepsData ? node.data : nil,
                     dataByteCount: byteCount))
         }
@@ -229,11 +230,13 @@ package struct ImportPlan {
             at: entries[repeated], "\(entries[repeated].target.shown) is in the file twice")
     }
 
-    /// See `ClosedNodes`.
+    /// See `ClosedNodes`. A line that somebody wrote by hand means its ACL literally.
     private mutating func keepClosedNodes() async {
         var atStake: [(index: Int, live: [ACL])] = []
         await client.forEach(
-            entries.indices.filter { entries[$0].exists && entries[$0].newACL == ACL.openToAll },
+            entries.indices.filter {
+                entries[$0].exists && entries[$0].isExported && entries[$0].newACL == ACL.openToAll
+            },
             request: { Request.getACL(entries[$0].target) },
             receive: { index, outcome in
                 // The dry run reports a node whose ACL cannot be read.

@@ -75,6 +75,8 @@ class Diverged(BackupCase):
         self.write(server, "/registered")
 
         self.ends(0, "backup", "--all", self.backup, "all")
+        (self.folder / "members").write_text("1=localhost:2888:3888\n")
+        self.ends(1, "container", "bootstrap", "--ensemble", ".", "--data-dir", "pod", "--restore", self.backup)
         for source in (self.backup, "all"):
             for words in (("restore", source, "new"), ("restore", source, "new", "--to-time", "2100-01-01"),
                           ("backup", source, "new"), ("snapshot", source, "--replay"),

@@ -437,14 +437,26 @@ class RestoreSubtree(ToolCase):
         self.assertEqual({"/app": OWNER, "/app/gone": OWNER, "/app/gone/deep": OWNER, "/app/gone/own": OTHER,
                           "/app/closed": OWNER, "/app/moved": OWNER, "/app/same": OWNER}, self.acls())
 
-    def test_overwriting_opens_and_replaces_acls_and_says_so(self):
+    def stop_inheriting(self):
+        self.server.terminate()
+        session_secrets.configure(self.server)
+        self.server.start()
+
+    def test_overwriting_replaces_acls_but_opens_nothing(self):
         _, notes = self.restore("--overwrite")
         self.assertEqual({"/app/gone": "inherited the ACL", "/app/gone/deep": "inherited the ACL",
-                          "/app/closed": "is opened", "/app/moved": "gets the ACL"}, notes)
+                          "/app/moved": "gets the ACL"}, notes)
         self.assertEqual({"/app": OWNER, "/app/gone": OWNER, "/app/gone/deep": OWNER, "/app/gone/own": OTHER,
-                          "/app/closed": ANYONE, "/app/moved": OTHER, "/app/same": OWNER}, self.acls())
+                          "/app/closed": OWNER, "/app/moved": OTHER, "/app/same": OWNER}, self.acls())
+
+    def test_without_the_key_overwriting_opens_a_node_and_says_so(self):
+        self.stop_inheriting()
+        lines, notes = self.restore("--overwrite", "--json")
+        self.assertIn({"path": "/app/closed", "action": "overwrite", "acl": "opened"}, list(map(json.loads, lines)))
+        self.assertEqual(("is opened", ANYONE), (notes["/app/closed"], self.acls()["/app/closed"]))
 
     def test_a_dry_run_warns_and_opens_nothing(self):
+        self.stop_inheriting()
         before = self.acls()
         self.assertEqual("would be opened", self.restore("--overwrite", "--dry-run")[1]["/app/closed"])
         self.assertEqual(before, self.acls())
@@ -455,13 +467,11 @@ class RestoreSubtree(ToolCase):
             {"path": "/app/gone", "action": "create", "acl": "inherited"},
             {"path": "/app/gone/deep", "action": "create", "acl": "inherited"},
             {"path": "/app/gone/own", "action": "create"},
-            {"path": "/app/closed", "action": "overwrite", "acl": "opened"},
+            {"path": "/app/closed", "action": "keep"},
             {"path": "/app/moved", "action": "overwrite", "acl": "replaced"},
         ], list(map(json.loads, lines)))
 
     def test_without_the_key_missing_nodes_get_the_backup_s_acl(self):
-        self.server.terminate()
-        session_secrets.configure(self.server)
-        self.server.start()
+        self.stop_inheriting()
         self.assertNotIn("inherited the ACL", self.restore()[1].values())
         self.assertEqual(ANYONE, self.acls()["/app/gone/deep"])

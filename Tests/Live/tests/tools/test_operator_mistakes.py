@@ -118,6 +118,28 @@ class DeletedFiles(ServerCase):
         self.assertRegex(server.log_text(), f"{DELETED}.*snapshot.0 log.1")
         self.assert_has(server.restart(), "/early", "/late")
 
+    def test_members_replace_them_under_load(self):
+        ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
+        self.addCleanup(ensemble.stop)
+        client = ensemble.start()[1].client()
+        self.create(ensemble[1], "/early")
+        ensemble.wait_until_in_step()
+        for member in ensemble.members:
+            subprocess.run(["find", member.data, "-type", "f", "-delete"], check=True)
+
+        def has_snapshots():
+            bulk.complete(client, [operations.set_data("/early", b"")] * 100)
+            return all(member.files("snapshot") for member in ensemble.members)
+
+        harness.wait_until(has_snapshots, 60)
+        self.create(ensemble[1], "/late")
+        ensemble.kill_all()
+        for member in ensemble.members:
+            self.ends(0, "data", "verify", member.configuration)
+            member.spawn()
+        ensemble.wait_until_in_step()
+        self.assert_has(ensemble[2], "/early", "/late")
+
     def test_older_ones_are_not_missed(self):
         server = self.server().start()
         self.create(server, "/early")

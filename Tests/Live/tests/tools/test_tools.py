@@ -357,7 +357,7 @@ class Backups(ToolCase):
         self.ends(1, 'restore', 'all', 'late', '--to-zxid', hex(last + 1))
         self.moves(last, changes)
         self.serves(f'at-{targets[0]}', self.model(changes, targets[0]))
-        self.ends(0, 'restore', 'all', 'latest')
+        self.ends(0, 'restore', 'all', 'latest', '--no-drop-ephemerals')
         self.serves('latest', self.model(changes, last))
         if harness.has_apache():
             self.serves(f'at-{targets[1]}', self.model(changes, targets[1]), 'apache')
