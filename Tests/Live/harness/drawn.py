@@ -6,10 +6,13 @@ a failed sequence can be pasted into a test of its own.
 
 import argparse
 import contextlib
+import os
 import random
 import sys
 from collections.abc import Callable, Sequence
 from typing import Any, TypeVar
+
+import harness
 
 Step = tuple[str, dict[str, Any]]
 Method = TypeVar("Method", bound=Callable[..., None])
@@ -52,6 +55,7 @@ class Scenario(contextlib.ExitStack):
     @classmethod
     def draw(cls, layouts: Sequence[str], seed: int, count: int, length: int, shrinks: bool = True) -> int:
         """Plays `count` sequences of at most `length` steps, and returns how many passed."""
+        os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(harness.dependencies.CACHE / "hypothesis-data"))
         import hypothesis
         from hypothesis import Phase
         from hypothesis import strategies as st

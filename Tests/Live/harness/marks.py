@@ -1,5 +1,6 @@
 """Decorators that skip a test, and say why. Tests/expected-skips.txt lists the reasons that CI accepts."""
 
+import importlib.util
 import os
 import pathlib
 import shutil
@@ -14,7 +15,7 @@ CURATOR_JARS = os.environ.get('CURATOR_JARS', '')
 needs_kazoo = unittest.skipUnless(
     harness.optional('kazoo'), 'the Python package kazoo is not installed')
 needs_hypothesis = unittest.skipUnless(
-    harness.optional('hypothesis'), 'the Python package hypothesis is not installed')
+    importlib.util.find_spec('hypothesis'), 'the Python package hypothesis is not installed')
 needs_apache = unittest.skipUnless(
     harness.has_apache(), "java or Apache's jars are not installed (Debian package zookeeper)")
 needs_apache_39 = unittest.skipUnless(
