@@ -38,6 +38,7 @@ struct ExportedNodeTests {
         (#"{"path":"/","acl":null}"#, "not a list"),
         (#"{"path":"/","acl":[["r","world"]]}"#, "not a list"),
         (#"{"path":"/","data":"","kind":"ttl"}"#, #""ttlMilliseconds" is missing"#),
+        (#"{"path":"/","base64":null}"#, #""data" is missing"#),
         (#"{"path":"/","value":"a"}"#, #""data" is missing"#),
         (#"{"path":"/","kind":"x"}"#, "must be one of"),
         (#"{"path":"/","data":"a","base64":"Yg=="}"#, "not the same"),

@@ -185,7 +185,8 @@ struct BackupCommand: AsyncParsableCommand {
         // The copy may be all that is left one day, but a job must not delete older backups for it.
         if result.freshness?.state == .outOfSync {
             throw ToolExit.found(
-                "\(out) was kept, but is not a current backup; back up a member that is serving")
+                "\(out) was kept, but is not a current backup; back up a member that is serving, or over the network"
+            )
         }
     }
 

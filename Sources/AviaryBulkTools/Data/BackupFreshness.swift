@@ -21,7 +21,7 @@ struct BackupFreshness {
     private let last: Zxid
     /// Nil if the last transaction is only in a snapshot.
     private let time: Timestamp?
-    private let divergedHistories: [String]
+    private let directory: String
 
     /// Nil if the files are not a backup.
     init?<Source: FileSystem & ~Copyable>(
@@ -30,7 +30,7 @@ struct BackupFreshness {
         guard let remark = try SelfContainedMark.remark(in: snapshots) else { return nil }
         (state, self.last) = (State(rawValue: remark) ?? .unknown, last)
         time = try LogCursor.time(of: last, in: logs)
-        divergedHistories = BackupFolder.diverged(beside: snapshots.directory)
+        directory = snapshots.directory
     }
 
     /// Asks the server whose files are about to be copied.
@@ -121,13 +121,18 @@ struct BackupFreshness {
         return ["inSync": isInSync ?? JSONObject.null, "lastTime": withTime ? time?.text : nil]
     }
 
-    /// Warns on standard error if the backup may lack writes from before it was taken.
-    func warn() {
-        for directory in divergedHistories {
+    /// Warns on standard error if these files began after the ensemble had lost or given up its data.
+    static func warnOfDivergence(beside snapshots: String) {
+        for directory in BackupFolder.diverged(beside: snapshots) {
             writeToStandardError(
                 "aviary: warning: the ensemble was restored or replaced while this backup ran; its earlier "
                     + "data is in \(directory)\n")
         }
+    }
+
+    /// Warns on standard error if the backup may lack writes from before it was taken.
+    func warn() {
+        Self.warnOfDivergence(beside: directory)
         guard state == .outOfSync else { return }
         writeToStandardError(
             "aviary: warning: the backup's member was not in sync with a "

@@ -52,11 +52,13 @@ struct RestorePoint: ParsableArguments {
         return tree
     }
 
-    /// Warns on standard error if the whole backup is restored, and may be stale.
+    /// Warns on standard error if the whole backup is restored and may be stale, or if the point follows a divergence.
     func warnIfStale(
         reached last: Zxid, snapshots: borrowing ServerFiles, logs: borrowing ServerFiles
     ) throws(StorageError) {
-        guard last >= (try? SelfContainedMark.end(in: snapshots)) ?? last else { return }
+        guard last >= (try? SelfContainedMark.end(in: snapshots)) ?? last else {
+            return BackupFreshness.warnOfDivergence(beside: snapshots.directory)
+        }
         try BackupFreshness(last: last, snapshots: snapshots, logs: logs)?.warn()
     }
 

@@ -54,6 +54,13 @@ package struct ServerDirectories {
     }
 
     private static func read(_ path: String) throws(StorageError) -> ServerConfiguration {
+        if StateFile(named: try Place(path).file ?? "") == .snapshot {
+            throw StorageError(
+                .failed,
+                "\(path) is a single snapshot; check it with aviary snapshot --verify, or pass it to aviary restore"
+            )
+        }
+
         do {
             return try ZooCfg.parse(
                 try readTextFile(path, mayBeLatin1: true), file: path, flags: .stored(beside: path),

@@ -149,7 +149,7 @@ private struct Members: Decodable {
         hasOldKeys = !keys.contains("base64") && keys.contains("kind") && keys.contains("acl")
 
         // A missing value would be written as null, which erases that of an existing node.
-        guard keys.contains("data") || keys.contains("base64") else {
+        guard keys.contains("data") || base64 != nil else {
             throw Problem("\"data\" is missing; write the node's value there, or null for none")
         }
         try Self.checkIsComplete(all)

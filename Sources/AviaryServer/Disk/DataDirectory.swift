@@ -12,9 +12,30 @@ struct DataDirectory: ~Copyable {
         /// The lock on the log directory; nil if the log is in the data directory.
         var log: LockedDirectory?
 
+        private var logPath: String {
+            switch log {
+            case .some(let directory): return directory.path
+            case .none: return data.path
+            }
+        }
+
         mutating func reclaim() throws(StorageError) {
             try data.reclaim()
             try log?.reclaim()
+        }
+
+        /// The names of the files that are of use, after those that have been emptied are gone.
+        func names(discardingEmptied needed: NeededFiles?) throws(StorageError) -> [String] {
+            let present = try names()
+            guard var needed else { return present }
+            needed.advance(among: present)
+
+            var files = try PosixFiles(reading: data.path)
+            var logFiles = try PosixFiles(reading: logPath)
+            guard try needed.discardEmptied(snapshots: &files, logs: &logFiles) else {
+                return present
+            }
+            return try names()
         }
 
         /// The logs come first, because a purge removes them only after a newer snapshot exists.

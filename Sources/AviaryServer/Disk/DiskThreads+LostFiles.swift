@@ -88,7 +88,9 @@ extension DiskThreads {
         var loss: NeededFiles.Loss?
         do throws(StorageError) {
             try inventory.locks?.reclaim()
-            guard let names = try inventory.locks?.names() else { return nil }
+            guard let names = try inventory.locks?.names(discardingEmptied: needed) else {
+                return nil
+            }
             loss = needed?.loss(among: names)
             neededFiles.withLock { $0?.advance(among: names) }
 

@@ -17,18 +17,25 @@ struct StateCopies {
 
     private func path(of file: StateFile) -> String { "\(directory(of: file))/\(file.name)" }
 
-    /// The files that have a copy, and no longer exist.
+    /// The files that have a copy, and were deleted or emptied.
     var missing: [StateFile] {
-        StateFile.allCases.filter { texts[$0] != nil && Files.isAbsent(path(of: $0)) }
+        StateFile.allCases.filter { file in
+            guard let text = texts[file] else { return false }
+
+            // The first line of an emptied lineage comes back with the next commit point.
+            let minimumSize = file == .lineage ? text.utf8.count : min(1, text.utf8.count)
+            let isEmptied = (try? Files.status(of: path(of: file)))?.size ?? .max < minimumSize
+            return isEmptied || Files.isAbsent(path(of: file))
+        }
     }
 
     /// Takes the files as they are. Call it after the server has changed or removed some.
     mutating func reload() {
-        for file in missing { texts[file] = nil }
+        texts = [:]
         refresh()
     }
 
-    /// Updates the copies of the files that exist. One that cannot be read keeps its earlier copy.
+    /// Updates the copies of the files that exist. One that has just gone keeps its earlier copy.
     mutating func refresh() {
         for file in StateFile.allCases where file.isPutBack {
             if let text = try? readTextFile(path(of: file)) { texts[file] = text }

@@ -55,6 +55,36 @@ package struct NeededFiles: Hashable, Sendable {
         logs.removeAll { [snapshot, openLog] in $0.last <= snapshot.zxid && $0.first != openLog }
     }
 
+    /// Takes logs and snapshots out of use that have been emptied, as by a tool that rotates text logs. They
+    /// then count as deleted. A log is kept as a torn one, since the server may have written to it since.
+    ///
+    /// - Returns: whether there were any.
+    package func discardEmptied<Files: FileSystem & ~Copyable>(
+        snapshots files: inout Files, logs logFiles: inout Files
+    ) throws(StorageError) -> Bool {
+        let hasEmptiedLog = logs.contains { Self.isEmptied(FileNames.log($0.first), in: logFiles) }
+        guard Self.isEmptied(snapshot.name, in: files) || hasEmptiedLog else { return false }
+
+        // An older one would stop the next start too. A later log may not have its header yet.
+        let last = logs.last?.first ?? snapshot.zxid
+        for log in LogFile.sorted(try logFiles.list())
+        where log.zxid <= last && Self.isEmptied(log.name, in: logFiles) {
+            try logFiles.rename(log.name, to: FileNames.torn(log.name, at: 0))
+        }
+        for file in try SnapshotFile.all(in: files) where file.size == 0 {
+            try files.remove(file.name)
+        }
+        return true
+    }
+
+    /// A write to an open log leaves zeros in place of what was cut off.
+    private static func isEmptied<Files: FileSystem & ~Copyable>(
+        _ name: String, in files: borrowing Files
+    ) -> Bool {
+        (try? files.read(name, at: 0, count: LogFormat.headerByteCount))?.allSatisfy { $0 == 0 }
+            == true
+    }
+
     /// Nil if all needed files are among these. The listing must be later than the last `note`.
     package func loss(among names: [String]) -> Loss? {
         var needed = self

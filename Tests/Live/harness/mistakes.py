@@ -183,19 +183,20 @@ class Mistakes(Scenario):
             copy.rename(directory)
         self.site.start()
 
-    @step(weight=2, who=SOME, pattern=("snapshot.*", "log.*", "[sl][no][ag]*.*", "*", "."),
+    @step(weight=2, who=SOME, pattern=("snapshot.*", "log.*", "[sl][no][ag]*.*", "*", ".", "emptied"),
           then=("stop", "back up and stop", "kill later"))
     def delete_files(self, who: str, pattern: str, then: str) -> None:
         servers = self.site.chosen(who)
         needed = [path for server in servers for path in (server.data / "version-2").glob("*Epoch")]
         for directory in [each for server in servers for each in self.site.directories(server)]:
-            subprocess.run(f"rm -rf {directory}" + ("" if pattern == "." else f"/{pattern}"), shell=True, check=False)
+            commands = {".": f"rm -rf {directory}", "emptied": f"truncate --no-create --size 0 {directory}/*"}
+            subprocess.run(commands.get(pattern, f"rm -f {directory}/{pattern}"), shell=True, check=False)
         self.has_deleted = True
         self.write()
 
         def is_replaced() -> bool:
             return all(stored_paths(each.configuration) >= self.writes for each in servers) and all(
-                path.exists() for path in needed)
+                path.exists() and path.stat().st_size for path in needed)
 
         if then == "back up and stop":
             self.take(servers[0].configuration, writes=self.writes, may_fail=True)

@@ -28,6 +28,10 @@ class Sequences(unittest.TestCase):
     def test_members_that_lose_all_files_while_they_run_survive_a_stop(self):
         Mistakes.play("three members", [("delete_files", {"who": "all", "pattern": ".", "then": "back up and stop"})])
 
+    def test_files_that_are_emptied_count_as_deleted(self):
+        restart = ("restart", {"who": "all", "how": "kill", "moves": False})
+        Mistakes.play("log directory", [restart, ("delete_files", {"who": "0", "pattern": "emptied", "then": "stop"})])
+
     def test_a_snapshot_from_the_admin_port_is_restored_without_options(self):
         Mistakes.play("standalone", [("back_up", {"kind": "http", "who": "0"}), ("restore", {"age": 0})])
 
