@@ -67,17 +67,18 @@ class Undo(HistoryCase):
         self.assertEqual(code, run.returncode, run.stderr)
         return run.stderr
 
-    def paste(self, message, suffix=""):
+    def paste(self, message, suffix="", warnings=()):
         """Runs the command of a message in a shell, and returns its output."""
         (command,) = re.findall(r"(?m)^  (aviary .*)$", message)
         path = f"{pathlib.Path(binary()).resolve().parent}:{os.environ['PATH']}"
         run = subprocess.run(["sh", "-c", command + suffix], cwd=self.folder, env=os.environ | {"PATH": path},
                              text=True, capture_output=True, timeout=LONGEST_RUN_SECONDS, check=False)
-        self.assertEqual((0, False), (run.returncode, "warning" in run.stderr), run)
+        found = tuple(re.findall(r"warning: (\w+ \w+ \w+ \w+|)", run.stderr))
+        self.assertEqual((0, warnings), (run.returncode, found), run)
         return run.stdout
 
-    def assert_restores(self, message, path="/app"):
-        self.paste(message)
+    def assert_restores(self, message, path="/app", warnings=()):
+        self.paste(message, warnings=warnings)
         self.assertEqual(self.tree, feed.subtree(self.server, path))
 
     def test_the_printed_command_undoes_single_and_batched_deletes_among_other_writes(self):
@@ -194,7 +195,7 @@ class Undo(HistoryCase):
         follower.kill()
         shutil.copytree(backup / "version-2", backup / "diverged-20260101T000000Z/version-2")
         self.assertIn("name one of these histories", self.undo(1, source=backup))
-        self.assert_restores(self.undo(1, source=backup / "version-2"))
+        self.assert_restores(self.undo(1, source=backup / "version-2"), warnings=("the ensemble was restored",))
 
 
 class MissingLogs(HistoryCase):
