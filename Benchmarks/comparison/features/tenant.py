@@ -10,14 +10,13 @@ import tempfile
 from collections.abc import Sequence
 
 import harness
-from harness import rawclient
+from harness import initialized, rawclient
 
 from ..bench import Bench
 from ..servers import LONGEST_START_SECONDS, Failed
 
 NAME, ROOT = "app", "/app"
 IDENTITY = f"CN={NAME},O=bench"
-INIT_PORTS = re.compile(r"\b(?:218|228|238|288|388|808)\d\b")
 # So high that the load never meets them, although each request is counted.
 LIMITS = ("requestsPerSecond", "bytesPerSecond", "connections", "watches", "ephemerals")
 LIMIT = 2_000_000_000
@@ -34,10 +33,10 @@ class TenantEnsemble:
         self.run("init", self.folder, "--servers", "localhost,localhost,localhost", "--clients", NAME)
         self.configurations = sorted(self.folder.glob("*/zoo.cfg"))
         files = [*self.configurations, *self.folder.rglob("servers.txt")]
-        ports = sorted({port for file in files for port in INIT_PORTS.findall(file.read_text())})
+        ports = sorted({port for file in files for port in initialized.PORTS.findall(file.read_text())})
         free = dict(zip(ports, bench.ports.take(len(ports)), strict=True))
         for file in files:
-            file.write_text(INIT_PORTS.sub(lambda match: str(free[match[0]]), file.read_text()))
+            file.write_text(initialized.PORTS.sub(lambda match: str(free[match[0]]), file.read_text()))
 
         self.plain_ports = self.ports("clientPort")
         self.secure_ports = itertools.cycle(self.ports("secureClientPort"))
@@ -59,7 +58,8 @@ class TenantEnsemble:
             raise Failed(f"{error}\n{log.read_text()[-2000:]}") from None
 
         shell = ("shell", "--client-dir", self.folder / "clients" / "admin")
-        if harness.is_apache(command):
+        # Apache and older releases do not make the tenant's subtree by themselves.
+        if NAME not in re.findall(r"\w+", self.run(*shell, "ls", "/")):
             self.run(*shell, "create", ROOT, "", f"x509:{IDENTITY}:cdrwa")
         self.run(*shell, "setquota", "-N", str(LIMIT), ROOT)
         self.run(*shell, "setquota", "-B", str(LIMIT), ROOT)
@@ -70,10 +70,11 @@ class TenantEnsemble:
     def is_serving(self) -> bool:
         return all("Mode: " in rawclient.try_ask(("127.0.0.1", port), "srvr") for port in self.plain_ports)
 
-    def run(self, *words: str | pathlib.Path) -> None:
+    def run(self, *words: str | pathlib.Path) -> str:
         result = subprocess.run([self.program, *words], capture_output=True, text=True, check=False)
         if result.returncode:
             raise Failed(f"aviary {words[0]}: {result.stderr.strip()}")
+        return result.stdout
 
     def kill(self) -> None:
         for process in self.processes:

@@ -10,7 +10,7 @@ from harness.tools import ToolCase
 if harness.optional('kazoo'):
     from kazoo.client import KazooClient
 
-PORTS = re.compile(r'\b(?:218|228|288|388|808)\d\b')
+PORTS = re.compile(r'\b(?:218|228|28[89]|38[89]|808)\d\b')
 NETTY = 'org.apache.zookeeper.ClientCnxnSocketNetty'
 
 
