@@ -9,7 +9,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import harness
-from harness import bulk, ensembles
+from harness import bulk, ensembles, tcp
 from harness.marks import only_aviary
 from harness.operations import create, get, set_data
 
@@ -90,9 +90,7 @@ class SmallMember(Crowd):
     def test_an_idle_connection_has_a_small_receive_buffer(self):
         client = self.client()
         bulk.complete(client, [get("/")])
-        # `tcpi_snd_wnd`: the window that the server has offered.
-        info = client.socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 232)
-        self.assertLessEqual(int.from_bytes(info[228:232], "little"), 16 << 10)
+        self.assertLessEqual(tcp.window(client), 16 << 10)
 
 
 class LargeCrowds(Crowd):

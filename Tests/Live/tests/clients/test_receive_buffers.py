@@ -1,8 +1,6 @@
 """The limits on receive buffers cost ordinary clients nothing. The tests count packets and windows, and not time."""
 
 import pathlib
-import socket
-import struct
 import time
 import unittest
 
@@ -13,18 +11,10 @@ from harness.marks import only_aviary
 from harness.operations import set_data
 from harness.private_network import private_network
 from harness.rawclient import RawClient
+from harness.tcp import window
 
 # Longer than the server waits before it calls a socket idle.
 IDLE_SECONDS = 4.5
-
-
-def tcp_info(client, offset):
-    return struct.unpack_from("I", client.socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 232), offset)[0]
-
-
-def window(client):
-    """`tcpi_snd_wnd`: what the server has offered to take."""
-    return tcp_info(client, 228)
 
 
 def dropped_packets():
