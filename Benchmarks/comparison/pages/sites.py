@@ -52,7 +52,7 @@ def mean_ratio(document: Document, other: str | None, key: str) -> float | None:
 def summary(document: Document) -> str:
     every, apache, first = sites(document), document["apache"], name(document["servers"][0])
     paragraphs = ["**Measured with `--quick`: these figures say nothing.**"] if document["quick"] else []
-    paragraphs += [] if apache else ["**Apache did not run, so only timeouts and lost connections are judged.**"]
+    paragraphs += [] if apache else ["**Apache did not run, so the goals that compare with it are not judged.**"]
     paragraphs += [
         f"`Scripts/bench --only sites --seed {document['seed']} --sites {len(every)}`. "
         f"{machine.provenance(document)} {machine.describe(document)}",

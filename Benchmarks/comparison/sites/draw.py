@@ -14,7 +14,7 @@ MAXIMUM_TRIP_MILLISECONDS = 80
 # About what Apache and the load generator take together, in microseconds of CPU.
 READ_MICROSECONDS, WRITE_MICROSECONDS, PIPELINED_SHARE = 150, 300, 0.2
 READ_KILOBYTE_MICROSECONDS, WRITE_KILOBYTE_MICROSECONDS, TLS_KILOBYTE_MICROSECONDS = 3, 10, 4
-# That leaves half of two cores idle, also while Java compiles and collects.
+# The aim is to leave half of two cores idle. It is an estimate, so the page shows what was used.
 MAXIMUM_CORES = 0.7
 
 
