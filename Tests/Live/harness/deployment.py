@@ -154,6 +154,10 @@ class Host(harness.Server):
     def write_to_log(self, count: int = 1) -> set[str]:
         """Like `write`, but also waits for this member's own log, which a reply does not."""
         names = self.write(count)
+        self.wait_until_logged(names)
+        return names
+
+    def wait_until_logged(self, names: set[str]) -> None:
         last = f"/{max(names)}".encode()
 
         def is_logged() -> bool:
@@ -163,7 +167,6 @@ class Host(harness.Server):
             return False
 
         wait(is_logged, f"that member {self.number} has logged its writes")
-        return names
 
     def accepts_writes(self):
         with contextlib.suppress(OSError), contextlib.closing(self.client(limit=2).socket):
@@ -215,8 +218,11 @@ class DeploymentCase(unittest.TestCase):
         return sorted(hosts, key=lambda host: host.mode() != "leader")
 
     def write_to_all(self) -> set[str]:
-        """Creates a node through each member. A single write only needs a quorum, and may leave a member empty."""
-        return {name for host in self.hosts for name in host.write_to_log()}
+        """Creates a node through each member, and waits for every log. A reply needs only those of a quorum."""
+        names = {name for host in self.hosts for name in host.write()}
+        for host in self.hosts:
+            host.wait_until_logged(names)
+        return names
 
     def hide_client_ports(self):
         """Call before `deploy`. With these lines, as from `init`, Curator stays at the member that it was given."""

@@ -282,8 +282,8 @@ class Founding(SecuredCase):
     def test_two_blank_disks_wait_for_the_voter_that_is_down(self):
         *blank, survivor = self.hosts
         self.configure(self.hosts, self.hosts)
-        written = self.start(*self.hosts)[0].write()
-        self.assert_all_have(written)
+        self.start(*self.hosts)
+        written = self.write_to_all()
         kill(*self.hosts)
         wipe(*blank)
         self.spawn(*blank)

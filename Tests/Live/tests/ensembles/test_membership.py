@@ -22,7 +22,7 @@ class Membership(DeploymentCase):
             host.configure(self.hosts[:count], *SETTINGS)
             self.start(host)
             self.assertEqual(rawclient.OK, reconfigure(first, host.line))
-        written = first.write()
+        written = first.write_to_log()
         for host in self.hosts:
             host.kill()
         first.configure([first], *SETTINGS)
