@@ -70,6 +70,7 @@ DEBIAN_PACKAGES = {
     "redis-server": "redis-server",
     "spin": "spin",
     "strace": "strace",
+    "stunnel4": "stunnel",
     "tcpdump": "tcpdump",
     "wireguard-go": "wireguard-go",
     "wireguard-tools": "wg",

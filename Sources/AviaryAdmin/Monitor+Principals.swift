@@ -26,14 +26,14 @@ extension Monitor {
     }
 
     /// Hides metrics labelled with top-level node names from visitors who may not list `/`, and
-    /// protected quotas from all but administrators.
+    /// protected quotas from all but administrators. A tenant's name and limits are public.
     func metricFilter(for principal: AdminPrincipal) -> (Metric) -> Bool {
         // A scraper may call the server by any name.
         var scraper = principal.monitoring(self).caller
         scraper.distrust = nil
         let mayListRoot = isVisible(.root, to: principal, mayBrowse: permits(.browse, by: scraper))
         return { [self] metric in
-            (mayListRoot || !metric.name.hasSuffix("_per_namespace"))
+            (mayListRoot || !metric.name.hasSuffix("_per_namespace") || isOfTenantsQuota(metric))
                 && (principal.isAdministrator || isForEveryClient(metric))
         }
     }

@@ -130,9 +130,10 @@ extension ClientError: CustomStringConvertible {
 }
 
 extension ZooKeeperError {
-    /// The likely cause of `systemError`.
-    package static let fullTreeHint =
-        "the tree may have reached a server's memory limit; check with `aviary doctor`"
+    /// The likely causes of `systemError`.
+    package static let limitHint =
+        "this tenant may have reached a limit on its connections, watches or ephemeral nodes, or the "
+        + "tree a server's memory limit; `aviary doctor` and the servers' logs tell which"
 
     fileprivate var explanation: String {
         switch self {
@@ -156,7 +157,7 @@ extension ZooKeeperError {
         case .sessionClosedRequireAuth: "the server requires clients to authenticate first"
         case .ephemeralOnLocalSession: "a local session cannot have ephemeral nodes"
         case .marshallingError: "the server could not read the request, or it is not allowed there"
-        case .systemError: "the server refused it: \(self) (\(rawValue)); \(Self.fullTreeHint)"
+        case .systemError: "the server refused it: \(self) (\(rawValue)); \(Self.limitHint)"
         default: "the server refused it: \(self) (\(rawValue))"
         }
     }

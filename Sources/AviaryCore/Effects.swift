@@ -79,6 +79,7 @@ package struct StepEffects: ~Copyable, Sendable {
         case quotaExceeded(QuotaExcess)
         /// A write was rejected because the tree has reached a voter's memory limit.
         case treeFull(bytes: Int, wanted: Int, limit: TreeLimit)
+        indirect case tenantRefused(TenantRefusal)
         /// The ACL of the root kept a client from creating a node.
         indirect case topLevelNodeRefused(RefusedTopLevelNode)
         /// A parent is running out of sequence numbers, or has none left.

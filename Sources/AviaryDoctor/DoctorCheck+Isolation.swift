@@ -6,7 +6,7 @@ package import AviaryWire
 /// a member has those keys.
 extension DoctorCheck {
     static let isolation = [
-        sessionSecrets, ensembleSettings, inheritance, quotaEnforcement, openNodes,
+        sessionSecrets, ensembleSettings, inheritance, quotaEnforcement, openNodes, fullTenants,
     ]
 
     private typealias Found = (Finding.Severity, problem: String, advice: String)
@@ -175,6 +175,27 @@ extension DoctorCheck {
         )
         if found.isEmpty { return .inapplicable(remedy: remedy, remark: remark) }
         return .all(found + [(.remark, remark.problem, remark.advice)])
+    }
+
+    /// The same share as in the alert.
+    private static let nearlyFull = 0.8
+
+    private static let fullTenants = DoctorCheck("tenant-full") { facts in
+        let known = facts.serving.filter { $0.now.values != nil }
+        if known.isEmpty { return .lacking("mntr") }
+
+        let suffix = "_tenant_fullness_ratio"
+        let keys = Set(known.flatMap { $0.now.values?.keys.filter { $0.hasSuffix(suffix) } ?? [] })
+        return .all(
+            keys.sorted().compactMap { key -> Found? in
+                let fullness = known.compactMap { $0.now.value(key) }.max() ?? 0
+                guard fullness >= nearlyFull else { return nil }
+                return (
+                    .soon,
+                    "The tenant \(key.dropLast(suffix.count)) uses \((100 * fullness).whole)% of one of its limits; beyond 100%, its requests are refused.",
+                    "aviary tenant list shows which. Look for a leak in the application, or raise the limit with aviary tenant add."
+                )
+            })
     }
 
     /// An owner may open a node on purpose, so open nodes never affect the exit status.

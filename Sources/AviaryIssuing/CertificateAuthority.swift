@@ -8,12 +8,15 @@ import X509
 package struct CertificateRequest: Sendable, Hashable {
     /// The common name.
     package var name: String
+    /// The organizational unit, which tells apart holders of the same name.
+    package var unit: String?
     /// The hosts and addresses that the certificate is for; empty for a client.
     package var hosts: [String]
     package var roles: [TLSRole]
 
-    package init(_ name: String, hosts: [String] = [], roles: [TLSRole]) {
+    package init(_ name: String, unit: String? = nil, hosts: [String] = [], roles: [TLSRole]) {
         self.name = name
+        self.unit = unit
         self.hosts = hosts
         self.roles = roles
     }
@@ -108,6 +111,7 @@ package struct CertificateAuthority: Sendable {
     package func issue(_ request: CertificateRequest) throws -> String {
         let subject = try DistinguishedName {
             OrganizationName(organization)
+            if let unit = request.unit { OrganizationalUnitName(unit) }
             CommonName(request.name)
         }
         let hosts = request.hosts.map { host in

@@ -419,6 +419,7 @@ final class ServerDriver: Sendable {
         case .quotaExceeded(let excess): logger.log(excess)
         case .treeFull(let bytes, let wanted, let limit):
             logFullTree(bytes: bytes, wanted: wanted, limit)
+        case .tenantRefused(let refusal): logger.log(refusal)
         case .topLevelNodeRefused(let refused): logger.log(refused)
         case .sequenceNumbers(let parent, 0):
             logger.warning(

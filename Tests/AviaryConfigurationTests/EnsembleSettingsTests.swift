@@ -28,6 +28,44 @@ struct EnsembleSettingsTests {
         #expect(try report(of: merge("", settings.text)).node == settings)
     }
 
+    @Test func `the most tenants fit, with their grants and thousands of blocks`() throws {
+        var settings = EnsembleSettings()
+        for number in 0..<Tenant.maximumCount {
+            let name = String(repeating: "n", count: 57) + "\(100 + number)"
+            let identity = "x509:CN=\(name),OU=0123456789abcdef,O=\(name)"
+            for prefix in ["tenant", "feed"] { settings["\(prefix).\(name).identity"] = identity }
+            settings["feed.\(name).path"] = "/\(name)"
+            for field in ZooCfgReading.tenantLimits.keys {
+                settings["tenant.\(name).\(field)"] = "\(Int32.max)"
+            }
+        }
+        settings.blockedIdentities = (0..<2000).map {
+            "x509:CN=a\($0),OU=0123456789abcdef,O=orders"
+        }
+        try settings.validate()
+
+        settings.blockedIdentities += (0..<10_000).map { "sasl:user\($0)" }
+        let error = try #require(throws: ConfigurationError.self) { try settings.validate() }
+        #expect(error.reason.contains("the limit is"))
+    }
+
+    @Test func `a name that matches nobody still loads from a file or the node`() throws {
+        let name = "x509:emailAddress=a@b,CN=app"
+        let lines = "tenant.a.identity=\(name)\nblockedIdentities=\(name)"
+        #expect(try parse(lines).warnings.count == 2)
+
+        let live = try merge("", lines)
+        #expect(
+            live.skipped.isEmpty && live.tenants.count == 1 && live.privileges.blocked.count == 1)
+    }
+
+    @Test func `a grant with a wrong path is refused for that path`() throws {
+        let error = try #require(throws: ConfigurationError.self) {
+            try EnsembleSettings(text: "feed.f.identity=sasl:a\nfeed.f.path=/a/\n")
+        }
+        #expect(error.reason.contains("is not a path"))
+    }
+
     @Test(arguments: [
         ("tickTime=1", "is not a setting of the ensemble"),
         ("tenant.b.watches=1", "must say whom"), ("tenant.b.path=/a", "is already the tenant a"),

@@ -51,6 +51,23 @@ struct ACLInheritanceTests {
         #expect(stranger.get("/app/m/n")?.error == ZooKeeperError.noAuth.rawValue)
     }
 
+    @Test(arguments: [false, true])
+    func `a top-level node is private to its creator only below a closed root`(isClosed: Bool) {
+        let (harness, client) = Self.server(inheriting: [.root])
+        let user = Identity(scheme: "x509", id: "CN=bob")
+        harness.core.identify(client.id, as: [user])
+        let own = [ACL(.all, user.scheme, user.id)]
+        if isClosed {
+            #expect(client.refusal(of: Self.setACL("/", own + ACL.readableByAll)) == nil)
+        }
+
+        #expect(client.refusal(of: .multi([.create("/new"), .create("/new/a")])) == nil)
+        #expect(client.refusal(of: .create("/shown", acl: ACL.readableByAll)) == nil)
+        let expected = isClosed ? own : ACL.openToAll
+        #expect(harness.core.tree.snapshot.acls(within: "/new") == [expected, expected])
+        #expect(harness.core.tree.snapshot.acls(within: "/shown") == [ACL.readableByAll])
+    }
+
     @Test(
         arguments: [
             ([], false), (["/app"], true), (["/"], true), (["/x", "/app/a"], true),

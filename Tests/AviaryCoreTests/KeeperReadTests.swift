@@ -202,7 +202,7 @@ struct KeeperReadTests {
         let before = client.harness.core.tenantUsage[0].usage.requests
         let reads: [Part] = [.list("/p", 1, 2), .read(.getData, "/p/a", watch: true)]
         let reply = client.ask(.multi(reads, as: .multiRead))
-        #expect(reply?.hex.hasSuffix(hex("00000004 00 ffffff83 ffffffff 01 ffffffff")) == true)
+        #expect(reply?.hex.hasSuffix(hex("00000004 00 ffffffff ffffffff 01 ffffffff")) == true)
         #expect(client.harness.core.tenantUsage[0].usage.requests == before + 1)
     }
 

@@ -199,7 +199,7 @@ struct KeeperWriteTests {
         let hidden = Part.multi([Part(.checkNotExists, "/x"), .create("/a/f", flags: 1)])
         let swap = Part.multi([Part(.tryRemove, "/a/d"), .ensure("/a/d", flags: 1)])
         for write in [Part.ensure("/a/f", flags: 1), hidden, swap] {
-            #expect(client.refusal(of: write) == .quotaExceeded)
+            #expect(client.refusal(of: write) == .systemError)
         }
     }
 

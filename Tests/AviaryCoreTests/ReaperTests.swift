@@ -36,6 +36,35 @@ struct ReaperTests {
         #expect(harness.core.statistics.digestMismatches == 0)
     }
 
+    @Test(arguments: [false, true])
+    func `a tenant keeps its top node, and so does every container below a closed root`(
+        isClosed: Bool
+    ) {
+        let harness = harness()
+        let user = Identity(scheme: "sasl", id: "app")
+        harness.reload([Tenant(name: TenantName("my-app")?.key ?? "", scope: .identity(user))])
+        let client = harness.client()
+        let containers = ["/my-app", "/other", "/my-app/deep"]
+        for path in containers {
+            _ = client.ask(.createContainer) { $0.writeCreate(path, flags: 4) }
+            _ = client.create("\(path)/c")
+            _ = client.delete("\(path)/c")
+        }
+        _ = client.ask(.createTTL) { body in
+            body.writeCreate("/ttl", flags: 5)
+            body.writeInteger(Int64(1))
+        }
+        if isClosed {
+            _ = client.ask(.setACL) {
+                SetACLRequest(path: .root, acl: ACL.readableByAll, version: -1).write(to: &$0)
+            }
+        }
+
+        for _ in 0..<3 { harness.advance(milliseconds: minute) }
+        let left = (containers + ["/ttl"]).filter { harness.core.tree.find(Path($0)) != nil }
+        #expect(left == (isClosed ? ["/my-app", "/other"] : ["/my-app"]))
+    }
+
     @Test func `a TTL node is reaped once its TTL has passed since its last change`() {
         let harness = harness()
         let client = harness.client()

@@ -57,6 +57,6 @@ struct TenantReloadTests {
         harness.reload([limited])
         client.send(.create) { $0.writeCreate("/app/b", flags: 1) }
         harness.persist()
-        #expect(client.replies().map(\.error) == [0, ZooKeeperError.quotaExceeded.rawValue])
+        #expect(client.replies().map(\.error) == [0, ZooKeeperError.systemError.rawValue])
     }
 }

@@ -7,7 +7,7 @@ import Testing
 
 @Suite(.unit)
 struct TenantTests {
-    private static let refused = ZooKeeperError.quotaExceeded.rawValue
+    private static let refused = ZooKeeperError.systemError.rawValue
     private static let byAddress = Tenant.Scope.identity(Identity(scheme: "ip", id: "10.0.0.0/8"))
     private static let byPath = Tenant.Scope.subtree("app")
 

@@ -119,6 +119,7 @@ struct TrustTests {
                 UInt8(String(digits[$0...($0 + 1)]), radix: 16)
             }
             #expect(JavaName.text(ofDER: bytes) == name)
+            #expect(JavaName.printedForm(of: name) == name)
         }
     }
 }

@@ -49,6 +49,13 @@ package struct EnsembleSettings: Hashable, Sendable {
     /// Throws for the first line of `text` that a member could not use. Only the leader can also tell
     /// whether an administrator is blocked, or its file's tenants make too many.
     package func validate() throws(ConfigurationError) {
+        let text = text
+        guard text.utf8.count <= LiveSettings.maximumNodeBytes else {
+            throw ConfigurationError(
+                file: "\(Self.path)", line: nil,
+                reason: "the settings would take \(text.utf8.count) bytes, and the limit is "
+                    + "\(LiveSettings.maximumNodeBytes); remove some with aviary config unset")
+        }
         if let problem = NodeReading(text).problems.first { throw problem }
     }
 
@@ -57,6 +64,24 @@ package struct EnsembleSettings: Hashable, Sendable {
 
     /// The tenants that a member can use, sorted by name.
     package var tenants: [Tenant] { NodeReading(text).configuration.core.tenants }
+
+    /// The paths of `acl.inherit`.
+    package var inheritedPaths: [Path] { NodeReading(text).configuration.core.aclInheritance.paths }
+
+    /// Every tenant that these lines of a member's file define. Unlike the node, a file may name a
+    /// `digest` identity. `conf` hides its hash, so two tenants may seem to have the same one.
+    package var tenantsOfFile: [Tenant] {
+        let entries = PropertiesText.results(of: text).compactMap { try? $0.get() }
+        let groups = Dictionary(grouping: entries.filter { $0.key.hasPrefix("tenant.") }) {
+            $0.key.split(separator: ".").dropLast()
+        }
+        let tenants = groups.values.flatMap { group in
+            var reading = ZooCfgReading(file: "zoo.cfg")
+            try? reading.takeTenants(group)
+            return reading.configuration.core.tenants
+        }
+        return tenants.sorted { $0.name < $1.name }
+    }
 
     /// The entries of `blockedIdentities`, such as `sasl:app`.
     package var blockedIdentities: [String] {

@@ -6,8 +6,10 @@ import AviaryWire
 struct NodeReading {
     /// The lines that are usable.
     private(set) var lines = EnsembleSettings()
-    /// Why each other line is not, in the order of the lines.
-    private(set) var problems: [ConfigurationError] = []
+    /// Why each other line is not, in the order of the lines. What follows from leaving out a line
+    /// comes after that line's own problem.
+    var problems: [ConfigurationError] { found.sorted { $0.line < $1.line }.map(\.problem) }
+    private var found: [(line: Int, problem: ConfigurationError)] = []
     private var reading = ZooCfgReading(file: "\(EnsembleSettings.path)")
 
     init(_ text: String) {
@@ -21,24 +23,26 @@ struct NodeReading {
         for (_, group) in groups.sorted(by: { $0.key < $1.key }) {
             take(group.values.sorted { $0.line < $1.line })
         }
-        problems.sort { $0.line ?? 0 < $1.line ?? 0 }
     }
 
     /// A configuration that has only the usable lines.
     var configuration: ServerConfiguration { reading.configuration }
+
+    private mutating func note(_ problem: ConfigurationError) {
+        found.append((problem.line ?? 0, problem))
+    }
 
     private mutating func admissibleEntries(of text: String) -> [PropertiesText.Entry] {
         var entries: [PropertiesText.Entry] = []
         for result in PropertiesText.results(of: text) {
             switch result {
             case .failure(let error):
-                problems.append(
-                    ConfigurationError(file: reading.file, line: error.line, reason: error.reason))
+                note(ConfigurationError(file: reading.file, line: error.line, reason: error.reason))
             case .success(var entry):
                 entry.key = entry.key.trimmed
                 entry.value = entry.value.trimmed
                 if let reason = Self.objection(to: entry) {
-                    problems.append(reading.refusal(entry, reason))
+                    note(reading.refusal(entry, reason))
                 } else {
                     entries.append(entry)
                 }
@@ -68,14 +72,15 @@ struct NodeReading {
 
     /// Leaves out one line after the other, until the parser takes the rest.
     private mutating func take(_ group: [PropertiesText.Entry]) {
-        var group = group
+        var (group, lastLine) = (group, 0)
         while !group.isEmpty {
             do throws(ConfigurationError) {
                 try reading.takeEnsembleSetting(group)
                 for entry in group { lines[entry.key] = entry.value }
                 return
             } catch {
-                problems.append(error)
+                lastLine = max(lastLine, error.line ?? 0)
+                found.append((lastLine, error))
                 group.remove(at: group.firstIndex { $0.line == error.line } ?? 0)
             }
         }

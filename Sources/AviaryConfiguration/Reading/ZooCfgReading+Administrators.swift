@@ -54,30 +54,7 @@ extension ZooCfgReading {
 
     /// Why a well-formed entry is probably a mistake; nil if nothing suggests that.
     private func doubt(about identity: Identity) -> String? {
-        let name = "\(identity.digestUser ?? identity.id)"
-        if name.split(whereSeparator: \.isWhitespace).contains(where: { $0.first == "#" }) {
-            return "includes the # and what follows; a comment needs a line of its own"
-        }
-        if name.first == "$" || ["${", "$(", "{{"].contains(where: { name.contains($0) }) {
-            return "has a variable, which is not replaced; write the name itself"
-        }
-        if name.split(separator: ",").contains(where: { $0 == "*" || $0.hasSuffix("=*") }) {
-            return "has a *, which is not a wildcard here; list each identity"
-        }
-        if let first = name.first, "\"'`“‘[<".contains(first) {
-            return "has quotes or brackets, which count as part of the name; take them out"
-        }
-        if name.contains(where: { $0.isWhitespace && ($0 != " " || identity.scheme == "sasl") }) {
-            return
-                "has white space, which counts as part of the name; separate identities with semicolons"
-        }
-        if name.split(separator: ":").dropFirst().last?.allSatisfy({ "cdrwa".contains($0) }) == true
-        {
-            return "ends in permissions, which count as part of the name; take them out"
-        }
-        if identity.scheme == "x509", name.lowercased().contains("emailaddress=") {
-            return "spells out an e-mail address; write the name as the shell's whoami prints it"
-        }
+        if let doubt = identity.doubt { return doubt }
         if identity.scheme == "digest", !configuration.security.digestEnabled {
             return "cannot log in, since DigestAuthenticationProvider.enabled is false"
         }

@@ -32,7 +32,14 @@ extension ZooCfgReading {
             }
         }
         for (name, own) in fields.sorted(by: { $0.key < $1.key }) {
-            configuration.core.tenants.append(try tenant(name, own))
+            let tenant = try tenant(name, own)
+            configuration.core.tenants.append(tenant)
+
+            if case .identity(let identity) = tenant.scope, let entry = own["identity"],
+                !entry.value.contains(" #"), let doubt = identity.doubt
+            {
+                advise(entry, "may not limit the intended user: it \(doubt)")
+            }
         }
     }
 

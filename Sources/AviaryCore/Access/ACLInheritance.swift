@@ -6,8 +6,10 @@ package struct ACLInheritance: Hashable, Sendable {
     package let paths: [Path]
 
     package init(_ paths: [Path] = []) {
-        self.paths = Set(paths).filter { path in
-            !paths.contains { $0 != path && path.isWithin($0) }
+        let all = Set(paths)
+        self.paths = all.filter { path in
+            let ancestors = sequence(first: path) { $0 == .root ? nil : $0.parent }.dropFirst()
+            return !ancestors.contains(where: all.contains)
         }.sorted()
     }
 

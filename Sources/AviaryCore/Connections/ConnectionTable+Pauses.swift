@@ -196,8 +196,7 @@ extension ConnectionTable {
             context.statistics.throttledOperations += 1
             return .refuse(.throttledOp)
         }
-        let isOver = tenants.refusesRequest(
-            code, on: &slots[Int(slot)], access)
-        return isOver ? .refuse(.quotaExceeded) : .admit
+        let refusal = tenants.refusal(of: code, on: &slots[Int(slot)], access, &context)
+        return refusal.map { .refuse($0) } ?? .admit
     }
 }

@@ -10,7 +10,8 @@ extension Database {
         throws(ZooKeeperError)
     {
         if !connections.tenants.isEmpty {
-            try connections.tenants.checkWatchLimit(at: path, on: connections[slot], watches)
+            try connections.tenants.checkWatchLimit(
+                at: path, on: connections[slot], watches, &context)
         }
         arm(path, modes, on: slot, &connections, &context)
     }

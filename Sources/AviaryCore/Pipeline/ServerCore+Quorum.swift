@@ -166,11 +166,16 @@ extension ServerCore {
     private mutating func configure(_ membership: Membership) {
         if membership.mayChange { context.effects.disk.append(.saveMembership(membership)) }
         context.effects.peers.append(.configure(membership))
+        countMembers(of: membership)
         updateTreeLimit()
         updateAnnouncement()
         if configuration == membership.committed.text { return }
         configuration = membership.committed.text
         describeEnsemble()
+    }
+
+    private mutating func countMembers(of membership: Membership) {
+        connections.tenants.memberCount = max(1, membership.committed.members.count)
     }
 
     mutating func changed(to role: QuorumPeer.Role) {
@@ -193,6 +198,7 @@ extension ServerCore {
         feedSync = FeedSync()
         learnerWindows.removeAll()
         sessionEnding = nil
+        countMembers(of: membership)
         connections.tenants.forgetProposals(upTo: Zxid(.max))
         database.tree.countEphemerals(
             for: role == .looking ? SubtreeTenants() : connections.tenants.subtrees)

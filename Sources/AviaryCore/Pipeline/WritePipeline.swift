@@ -77,14 +77,14 @@ struct WritePipeline: ~Copyable, Sendable {
             if !preparer.notices.isEmpty || !preparer.overQuota.isEmpty
                 || preparer.refusedGrowthCount > 0
             {
-                takeNotices(&context)
+                takeNotices(&tenants, &context)
             }
         }
 
         openRun.begin(header, bodyByteCount: body.reader.remaining)
         var change =
             tenants.isEmpty
-            ? nil : try tenants.checkEphemeralLimit(body, for: requester, preparer, &tree)
+            ? nil : try tenants.checkEphemeralLimit(body, for: requester, preparer, &tree, &context)
         var reader = body.reader
         if body.code == .multi {
             if !preparer.prepareMulti(body, for: requester, in: tree, into: &openRun) {
@@ -102,11 +102,12 @@ struct WritePipeline: ~Copyable, Sendable {
         openRun.write(TxnDigest(treeDigest: preparer.outstanding.digest))
     }
 
-    private mutating func takeNotices(_ context: inout StepContext) {
+    private mutating func takeNotices(_ tenants: inout TenantTable, _ context: inout StepContext) {
         context.effects.notices += preparer.notices
         preparer.notices.removeAll()
         context.statistics.growthRefused += exchange(&preparer.refusedGrowthCount, with: 0)
         while let name = preparer.overQuota.popLast() {
+            tenants.noteQuotaRefusal(below: name)
             guard name.bytes.count <= NamespaceTraffic.maximumNameBytes else { continue }
             context.statistics.quotaExceeded[name, default: 0] += 1
         }
@@ -120,11 +121,29 @@ struct WritePipeline: ~Copyable, Sendable {
     mutating func prepareReaping(of path: Path, in tree: borrowing DataTree, at now: Now) -> Txn? {
         guard let node = preparer.state(of: path.bytes.raw, in: tree),
             node.isReapable(at: now.wallMilliseconds, preparer.settings),
-            let parentLength = path.parentLength
+            let parentLength = path.parentLength,
+            parentLength > 0 || !keepsTopLevel(path, node, in: tree)
         else { return nil }
         preparer.recordDelete(
             of: path.bytes.raw, parentLength, node, zxid: lastProposed.next, in: tree)
         return .delete(path)
+    }
+
+    /// Whether an application depends on a top-level node that it could not create again: the root is
+    /// closed, or a new node would lack its tenant's ACL. Curator makes its namespace a container.
+    private mutating func keepsTopLevel(
+        _ path: Path, _ node: NodeState, in tree: borrowing DataTree
+    )
+        -> Bool
+    {
+        let name = ByteString(Array(path.topName))
+        if !preparer.live.tenants.indices(withTop: name).isEmpty { return true }
+
+        let rootPath = Path.root.bytes
+        guard node.stat.owner.isContainer,
+            let root = preparer.state(of: rootPath.raw, in: tree)
+        else { return false }
+        return preparer.isClosed(root: root, in: tree)
     }
 
     /// The log entry of a transaction, with the next zxid.

@@ -26,6 +26,15 @@ extension WritePreparer {
         // The record has the substituted ACL, so a member or a tool that applies it needs no such rule.
         var inherits =
             live.aclInheritance.passesOn(from: parentPath) && request.acl.isOpenToAll
+        if inherits, parentLength == 0, isClosed(root: parent.state, in: tree),
+            let own = try? access.replacement(
+                of: aclExaminer.examine(ACL.creatorOnly, besides: tree.acls),
+                for: requester.identities)
+        {
+            // A closed root is readable only so that clients can list it, which is not worth passing on.
+            acl = aclExaminer.examine(own, besides: tree.acls)
+            inherits = false
+        }
         if inherits { acl = outstanding.acl(of: parent.state, tree.acls) }
 
         // This ACL also protects the settings while a server leads that does not know them.
@@ -57,6 +66,11 @@ extension WritePreparer {
                 for: requester,
                 in: tree, into: &entry)
         }
+    }
+
+    /// Whether only certain clients may create top-level nodes.
+    func isClosed(root: NodeState, in tree: borrowing DataTree) -> Bool {
+        !outstanding.acl(of: root, tree.acls).worldPermissions.contains(.create)
     }
 
     /// - Parameter newACL: the record's ACL; nil if it is inherited from the parent.

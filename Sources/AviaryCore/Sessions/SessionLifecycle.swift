@@ -116,6 +116,7 @@ struct SessionLifecycle: ~Copyable, Sendable {
             let id = ids.next { [tracker] in global[$0] != nil || tracker[$0] != nil }
             return create(id, as: mode, on: slot, reply: &reply, &connections, &context)
         }
+        connections[slot].tenancy.isResumed = true
         return reattach(
             request.session, isGlobal: isGlobal, isOwner: isOwner, as: mode, on: slot,
             reply: &reply, &connections, &context)

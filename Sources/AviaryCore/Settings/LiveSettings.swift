@@ -3,6 +3,10 @@ package import AviaryWire
 /// The settings that change while a server runs: by a reload of its file, or by a write to the node
 /// `ReservedPath.settings`.
 package struct LiveSettings: Hashable, Sendable {
+    /// The longest value of the node. Every member parses it while its clients wait. The most tenants,
+    /// with the longest names, all limits and a grant each, take 270 kB.
+    package static let maximumNodeBytes = 384 << 10
+
     /// Sorted by name; at most `Tenant.maximumCount`.
     package var tenants: [Tenant]
     package var privileges = Privileges()

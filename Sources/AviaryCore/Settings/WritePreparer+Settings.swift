@@ -23,6 +23,7 @@ extension WritePreparer {
     /// Refuses a value of which this server would skip a line.
     mutating func checkSettings(_ data: RawSpan?, at path: RawSpan) throws(ZooKeeperError) {
         guard path.byteCount == ReservedPath.settings.bytes.count else { throw .badArguments }
+        guard data?.byteCount ?? 0 <= LiveSettings.maximumNodeBytes else { throw .badArguments }
         var node: [UInt8] = []
         if let data { node = [UInt8](copying: data) }
 

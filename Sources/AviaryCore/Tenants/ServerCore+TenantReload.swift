@@ -29,7 +29,7 @@ extension ServerCore {
         // The connections that were within their tenant's limit keep their places.
         let counted = slots.filter { connections[$0].tenancy.isCounted }
         for slot in counted + slots.filter({ !connections[$0].tenancy.isCounted }) {
-            var tenancy = TenantTable.Tenancy()
+            var tenancy = TenantTable.Tenancy(isResumed: connections[slot].tenancy.isResumed)
             if !connections.tenants.isEmpty {
                 let writes =
                     connections[slot].flow.waiting.count - connections[slot].flow.parkedCount
@@ -52,7 +52,7 @@ extension ServerCore {
         let next = database.watches.reassign(
             from: position, count: Database.watchesPerSlice, subtrees
         ) {
-            slots[Int($0)].tenancy.tenant
+            slots[Int($0)].tenancy.pair(subtree: $1)
         }
         connections.tenants.watchRecountPosition = next
     }

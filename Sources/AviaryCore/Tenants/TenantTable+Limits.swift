@@ -3,8 +3,36 @@ import DequeModule
 import HeapModule
 
 /// Measures and limits the usage of tenants. Requests over a rate limit are delayed, and requests
-/// over a count limit fail with `quotaExceeded`. Neither ends a session.
+/// over a count limit fail. Neither ends a session.
 extension TenantTable {
+    // MARK: Refusals
+
+    /// Counts a refusal, and tells the operator about each limit once a minute.
+    ///
+    /// - Returns: a code that every client knows. `quotaExceeded` would end the connection's thread in
+    ///   kazoo before 2.10, and Java clients before 3.7 have no exception for it.
+    @inline(never)
+    private mutating func refuse(
+        _ id: Tenant.ID, _ limit: TenantRefusal.Limit, allowed: Int, _ context: inout StepContext
+    ) -> ZooKeeperError {
+        self[id].usage.refusals += 1
+        let time = context.now.monotonicMilliseconds
+        if self[id].notices[limit, default: NoticePace(perMinute: 1)].admits(at: time) {
+            let refusal = TenantRefusal(
+                tenant: self[id].tenant.name, limit: limit, allowed: allowed)
+            context.effects.notices.append(.tenantRefused(refusal))
+        }
+        return .systemError
+    }
+
+    /// Counts a write that a quota below this top-level node has rejected.
+    mutating func noteQuotaRefusal(below top: ByteString) {
+        if isEmpty { return }
+        for index in accounts.map(\.tenant).indices(withTop: top) {
+            self[Tenant.ID(index)].usage.refusals += 1
+        }
+    }
+
     // MARK: Connections
 
     /// Determines a connection's tenant, and counts the connection if it is within the limit.
@@ -21,15 +49,16 @@ extension TenantTable {
         guard let id = connection.tenancy.tenant, !connection.tenancy.isCounted else {
             return nil
         }
-        let limit = self[id].tenant.connections
-        if limit > 0, self[id].usage.connections >= limit { return id }
+        let isResumed = connection.tenancy.isResumed
+        guard connectionUse(of: id).hasRoom(forResumed: isResumed) else { return id }
         self[id].usage.connections += 1
+        if isResumed { self[id].resumedConnections += 1 }
         connection.tenancy.isCounted = true
         return nil
     }
 
     /// The reason to refuse a new session if its tenant is at the connection limit; otherwise nil.
-    /// A connection over the limit may still resume a session, but its requests are rejected.
+    /// A connection may always resume a session, but without room its requests are rejected.
     mutating func refusal(ofNewSessionOn connection: inout Connection, _ access: AccessControl)
         -> ConnectionEnd?
     {
@@ -43,15 +72,15 @@ extension TenantTable {
         return .tooManyOfTenant(self[id].tenant.name, limit: self[id].tenant.connections)
     }
 
-    /// Whether a request fails because its tenant has too many other connections.
-    mutating func refusesRequest(
-        _ code: OpCode?, on connection: inout Connection, _ access: AccessControl
-    ) -> Bool {
+    /// The error for a request whose tenant has too many other connections; otherwise nil.
+    mutating func refusal(
+        of code: OpCode?, on connection: inout Connection, _ access: AccessControl,
+        _ context: inout StepContext
+    ) -> ZooKeeperError? {
         guard !isEmpty, code?.isMetered == true, let id = join(&connection, access) else {
-            return false
+            return nil
         }
-        self[id].usage.refusals += 1
-        return true
+        return refuse(id, .connections, allowed: self[id].tenant.connections, &context)
     }
 
     // MARK: Rates
@@ -165,21 +194,21 @@ extension TenantTable {
     // MARK: Watches and ephemeral nodes
 
     func pair(at path: RawSpan, _ tenancy: Tenancy) -> TenantPair {
-        TenantPair(identity: tenancy.tenant, subtree: subtrees[path])
+        tenancy.pair(subtree: subtrees[path])
     }
 
     mutating func checkWatchLimit(
-        at path: RawSpan, on connection: borrowing Connection, _ watches: borrowing WatchTable
+        at path: RawSpan, on connection: borrowing Connection, _ watches: borrowing WatchTable,
+        _ context: inout StepContext
     ) throws(ZooKeeperError) {
         guard watchRecountPosition == nil,
             watches.modes(at: path, slot: connection.id.slot).isEmpty,
             !connection.identities.contains(.superUser)
         else { return }
         for id in pair(at: path, connection.tenancy).ids {
-            let limit = self[id].tenant.watches
-            guard limit > 0, watches.tenantCounts[id] >= limit else { continue }
-            self[id].usage.refusals += 1
-            throw .quotaExceeded
+            let use = watchUse(of: id, watches.tenantCounts)
+            if use.hasRoom(forResumed: connection.tenancy.isResumed) { continue }
+            throw refuse(id, .watches, allowed: use.limit, &context)
         }
     }
 
@@ -189,7 +218,7 @@ extension TenantTable {
     /// - Returns: how the write changes the tenants' counts, if it succeeds.
     mutating func checkEphemeralLimit(
         _ body: borrowing WriteBody, for requester: Requester, _ preparer: borrowing WritePreparer,
-        _ tree: inout DataTree
+        _ tree: inout DataTree, _ context: inout StepContext
     )
         throws(ZooKeeperError) -> EphemeralChange?
     {
@@ -218,8 +247,7 @@ extension TenantTable {
             guard limit > 0, tree.tenantEphemerals.counts[id] + pending[id] > limit else {
                 continue
             }
-            self[id].usage.refusals += 1
-            throw .quotaExceeded
+            throw refuse(id, .ephemerals, allowed: limit, &context)
         }
         return change
     }

@@ -1,7 +1,6 @@
 import AviaryWire
 import DequeModule
 import HeapModule
-import Zab
 
 /// A server's per-tenant state, except for the counts that the watch table and the tree keep.
 struct TenantTable: ~Copyable, Sendable {
@@ -10,10 +9,15 @@ struct TenantTable: ~Copyable, Sendable {
         var usage = TenantUsage()
         var requests: RateLimiter
         var bytes: RateLimiter
+        /// The part of `usage.connections` that has resumed a session.
+        var resumedConnections = 0
+        var notices: [TenantRefusal.Limit: NoticePace] = [:]
     }
 
     /// A connection's tenant state.
     struct Tenancy: Sendable {
+        /// Whether the connection has resumed a session, instead of creating one.
+        var isResumed = false
         var tenant: Tenant.ID?
         /// Whether the connection is counted against its tenant's connection limit.
         var isCounted = false
@@ -31,6 +35,11 @@ struct TenantTable: ~Copyable, Sendable {
         var writePayers: Deque<[Tenant.ID]> = []
 
         func isDelayed(at now: Now) -> Bool { resumeAt ?? .min > now.monotonicMilliseconds }
+
+        /// The tenants that pay for a watch of this connection.
+        func pair(subtree: Tenant.ID?) -> TenantPair {
+            TenantPair(identity: tenant, subtree: subtree, isResumed: isResumed)
+        }
     }
 
     /// A write's effect on the ephemeral counts: each tenant is listed once per node.
@@ -56,6 +65,8 @@ struct TenantTable: ~Copyable, Sendable {
     let subtrees: SubtreeTenants
     /// The tenants' identities in matching order: users, then addresses, then `world:anyone`.
     private let identities: [(identity: Identity, tenant: Tenant.ID)]
+    /// The members that clients can connect to, observers included.
+    var memberCount = 1
     var delays = Heap<Delay>()
     /// How far the watches have been charged to reloaded tenants; nil once all have. Until then the
     /// counts are wrong, and the limits on watches do not apply.
@@ -93,7 +104,7 @@ struct TenantTable: ~Copyable, Sendable {
         for case (let account, let id?) in zip(accounts, successors) {
             if account.tenant == table[id].tenant { table[id] = account }
             table[id].usage = account.usage
-            table[id].usage.connections = 0
+            (table[id].usage.connections, table[id].resumedConnections) = (0, 0)
         }
         while let (zxid, change) = proposals.popFirst() {
             let (added, removed) = (
@@ -103,6 +114,7 @@ struct TenantTable: ~Copyable, Sendable {
             table.noteProposed(EphemeralChange(added: added, removed: removed), at: zxid)
         }
         table.watchRecountPosition = watchRecountPosition
+        table.memberCount = memberCount
         self = table
     }
 
@@ -118,19 +130,16 @@ struct TenantTable: ~Copyable, Sendable {
 
     var deadline: Int64 { isEmpty ? .max : delays.min?.resumeAt ?? .max }
 
-    /// Each tenant's usage, with the counts of the watch table and the tree.
-    func usage(watches: TenantCounts, ephemerals: TenantCounts, as role: QuorumPeer.Role) -> [(
-        tenant: Tenant, usage: TenantUsage
-    )] {
-        accounts.enumerated().map { index, account in
-            var usage = account.usage
-            usage.watches = watches[Tenant.ID(index)]
-            let isByIdentity = if case .identity = account.tenant.scope { true } else { false }
-            if isByIdentity ? role == .leading : role != .looking {
-                usage.ephemerals = ephemerals[Tenant.ID(index)]
-            }
-            return (tenant: account.tenant, usage: usage)
-        }
+    func connectionUse(of id: Tenant.ID) -> MemberUse {
+        MemberUse(
+            count: self[id].usage.connections, resumedCount: self[id].resumedConnections,
+            limit: self[id].tenant.connections, memberCount: memberCount)
+    }
+
+    func watchUse(of id: Tenant.ID, _ watches: TenantWatchCounts) -> MemberUse {
+        MemberUse(
+            count: watches.all[id], resumedCount: watches.resumed[id],
+            limit: self[id].tenant.watches, memberCount: memberCount)
     }
 
     /// The tenant that these identities belong to. The superuser belongs to no tenant, so that
@@ -141,7 +150,9 @@ struct TenantTable: ~Copyable, Sendable {
     }
 
     mutating func release(_ tenancy: Tenancy) {
-        if tenancy.isCounted, let id = tenancy.tenant { self[id].usage.connections -= 1 }
+        guard tenancy.isCounted, let id = tenancy.tenant else { return }
+        self[id].usage.connections -= 1
+        if tenancy.isResumed { self[id].resumedConnections -= 1 }
     }
 
     mutating func noteProposed(_ change: EphemeralChange, at zxid: Zxid) {

@@ -54,8 +54,7 @@ package struct WatchTable: Sendable {
     package private(set) var summary = WatchSummary()
     /// The number of data watches of each connection, by slot; used to maintain `summary`.
     private var dataCounts: [Int32] = []
-    /// The number of watches of each tenant. A connection's watches on one path count as one.
-    private(set) var tenantCounts = TenantCounts()
+    private(set) var tenantCounts = TenantWatchCounts()
     private(set) var memory = WatchMemory()
 
     init(hashSeed: UInt64) {
@@ -224,14 +223,14 @@ package struct WatchTable: Sendable {
     /// - Returns: the position to continue from; nil at the end.
     mutating func reassign(
         from start: Int, count: Int, _ subtrees: SubtreeTenants,
-        tenantOfSlot: (UInt32) -> Tenant.ID?
+        pairOfSlot: (UInt32, _ subtree: Tenant.ID?) -> TenantPair
     ) -> Int? {
         var (position, budget) = (start, count)
         while position < paths.count, budget > 0 {
             let (path, watchers) = (paths[position].path, paths[position].watchers.all)
             let subtree = watchers.isEmpty ? nil : subtrees[path.raw]
             for watcher in watchers {
-                let pair = TenantPair(identity: tenantOfSlot(watcher.slot), subtree: subtree)
+                let pair = pairOfSlot(watcher.slot, subtree)
                 if pair == watcher.tenants { continue }
                 tenantCounts.add(-1, to: watcher.tenants)
                 tenantCounts.add(1, to: pair)

@@ -12,6 +12,15 @@ extension Logger {
             ])
     }
 
+    func log(_ refusal: TenantRefusal) {
+        warning(
+            "a tenant has reached a limit, so its requests fail with SystemError; see \"A tenant is full\" in operate.md",
+            metadata: [
+                "tenant": "\(refusal.tenant)", "limit": "\(refusal.limit.rawValue)",
+                "allowed": "\(refusal.allowed)",
+            ])
+    }
+
     func log(_ refused: RefusedTopLevelNode) {
         var metadata: Metadata = ["path": "\(refused.path)"]
         metadata["client"] = refused.client.map { "\($0.scheme):\($0.id)" }

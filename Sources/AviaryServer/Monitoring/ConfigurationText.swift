@@ -80,8 +80,11 @@ package struct ConfigurationText: Sendable {
     /// false, because the doctor must tell that from a server that does not show it.
     private func isolation(_ live: LiveSettings) -> String {
         let inherited = live.aclInheritance.text
+        let schemes = configuration.security.requiredSchemes.map { "\($0)" }.joined(separator: ",")
         let lines = [
             "enforceQuota=\(live.enforceQuota)\n",
+            configuration.core.skipACL ? "skipACL=yes\n" : "",
+            schemes.isEmpty ? "" : "enforce.auth.schemes=\(schemes)\n",
             inherited.isEmpty ? "" : "acl.inherit=\(inherited)\n", secrets?.text ?? "",
             EnsembleSettings.Report.heading(zxid: live.zxid), live.origins,
         ]

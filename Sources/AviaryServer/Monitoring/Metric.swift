@@ -36,7 +36,9 @@ package struct Metrics: Sendable {
         add(name, .gauge(Int(clamping: value)), of: key)
     }
 
-    mutating func fraction(_ name: String, _ value: Double) { add(name, .fraction(value)) }
+    mutating func fraction(_ name: String, _ value: Double, of key: String? = nil) {
+        add(name, .fraction(value), of: key)
+    }
 
     mutating func summary(_ name: String, _ value: Distribution, of key: String? = nil) {
         add(name, .summary(value), of: key)

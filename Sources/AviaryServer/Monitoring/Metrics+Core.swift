@@ -169,6 +169,7 @@ extension Metrics {
             counter("tenant_bytes", usage.bytes, of: tenant.name)
             counter("tenant_delayed_requests", usage.delayedRequests, of: tenant.name)
             counter("tenant_refusals", usage.refusals, of: tenant.name)
+            fraction("tenant_fullness_ratio", usage.fullness, of: tenant.name)
             gauge("tenant_connections", usage.connections, of: tenant.name)
             gauge("tenant_watches", usage.watches, of: tenant.name)
             if let count = usage.ephemerals { gauge("tenant_ephemerals", count, of: tenant.name) }

@@ -72,6 +72,13 @@ package final class Monitor: Sendable {
         let isOfQuota =
             metric.name.hasPrefix("quota_count_") || metric.name.hasPrefix("quota_bytes_")
         return !isOfQuota || !liveSettings.aclInheritance.passesOn(from: ReservedPath.quota)
+            || isOfTenantsQuota(metric)
+    }
+
+    /// A tenant's quota is as public as its other limits.
+    package func isOfTenantsQuota(_ metric: Metric) -> Bool {
+        guard metric.name.hasPrefix("quota_"), let top = metric.key else { return false }
+        return !liveSettings.tenants.indices(withTop: ByteString(top)).isEmpty
     }
 
     /// Resets the statistics. The totals reported to Prometheus are not reset.

@@ -121,7 +121,7 @@ final class Shell {
             if let path = error.path { json.add("path", path) }
         }
         if error.code == .systemError, form != .json {
-            console.error("Hint: \(ZooKeeperError.fullTreeHint).")
+            console.error("Hint: \(ZooKeeperError.limitHint).")
         }
     }
 

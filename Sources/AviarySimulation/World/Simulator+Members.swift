@@ -299,7 +299,7 @@ extension Simulator {
         case .quotaExceeded, .roleChanged, .sequenceNumbers, .connectionEnded,
             .audited, .treeChanged, .loginFailed, .kerberosToken, .multiReadRefused,
             .extensionsBlocked, .supportersChanged, .drainIncomplete, .endingSessions,
-            .topLevelNodeRefused:
+            .topLevelNodeRefused, .tenantRefused:
             break
         }
     }

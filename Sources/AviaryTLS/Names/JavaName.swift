@@ -4,7 +4,7 @@ import SwiftASN1
 /// A certificate's subject in Java's format, which is the form stored in ACLs.
 ///
 /// Source: X500Principal.getName, Java 17 and 25: RFC 2253 with Java's deviations.
-enum JavaName {
+package enum JavaName {
     /// The most specific common name.
     static func commonName(ofDER bytes: [UInt8]) -> String? {
         let attributes = ((try? DER.parse(bytes))?.children ?? []).flatMap(\.children).map(
@@ -24,9 +24,13 @@ enum JavaName {
     private static func text(ofAttribute attribute: ASN1Node) -> String {
         let parts = attribute.children
         guard parts.count == 2, let type = parts[0].objectIdentifier else { return "" }
+        return text(of: type, parts[1])
+    }
+
+    static func text(of type: ASN1ObjectIdentifier, _ value: ASN1Node) -> String {
         let keyword = keywords[type]
-        if let keyword, let value = string(parts[1]) { return "\(keyword)=\(escaped(value))" }
-        return "\(keyword ?? "\(type)")=#\(Hexadecimal.encode(parts[1].encodedBytes))"
+        if let keyword, let text = string(value) { return "\(keyword)=\(escaped(text))" }
+        return "\(keyword ?? "\(type)")=#\(Hexadecimal.encode(value.encodedBytes))"
     }
 
     /// Decodes an ASN.1 string. Returns nil for string types that Java prints in hexadecimal.
@@ -67,7 +71,7 @@ enum JavaName {
 
     private static let special = Array(",=+<>#;\"\\".unicodeScalars)
 
-    private static let keywords: [ASN1ObjectIdentifier: String] = [
+    static let keywords: [ASN1ObjectIdentifier: String] = [
         .NameAttributes.commonName: "CN", .NameAttributes.countryName: "C",
         .NameAttributes.localityName: "L", .NameAttributes.stateOrProvinceName: "ST",
         .NameAttributes.organizationName: "O", .NameAttributes.organizationalUnitName: "OU",

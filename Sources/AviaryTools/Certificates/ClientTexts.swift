@@ -1,11 +1,11 @@
 /// The contents of the files in a client's folder, other than the certificates.
 struct ClientTexts {
-    let client: String
-    let ensemble: String
+    let subject: ClientSubject
     /// The connect string.
     let servers: String
     let access: ClientAccess
 
+    private var client: String { subject.client }
     private var subtree: String? { access.subtree(of: client) }
     /// The connect string for programs. Aviary's tools read the one without a chroot from `properties`.
     private var chrooted: String { servers + (subtree ?? "") }
@@ -27,7 +27,7 @@ struct ClientTexts {
 
     var manual: String {
         """
-        # \(client), a client of \(ensemble)
+        # \(client), a client of \(subject.ensemble)
 
         `\(client).pem` is the certificate with its private key: anyone who has this file can act as `\(client)`. `ca.pem`
         has the CA of the servers. Keep both where the client runs, and name them with their absolute paths.
@@ -44,6 +44,16 @@ struct ClientTexts {
 
             KazooClient("\(chrooted)", use_ssl=True,
                         ca="ca.pem", certfile="\(client).pem", keyfile="\(client).pem")
+
+        **Swift**
+
+            var configuration = ClientConfiguration()
+            configuration.tls = ClientTLS(authorities: "ca.pem", identity: "\(client).pem")
+            try await ZooKeeper.withSession("\(chrooted)", configuration: configuration) { zk in
+                print(try await zk.getChildren("/"))
+            }
+
+        The package needs the trait `TLS`, which is on by default.
 
         **C**
 
@@ -63,9 +73,13 @@ struct ClientTexts {
                     return tls.DialWithDialer(&net.Dialer{Timeout: timeout}, network, address, config)
                 }))
 
+        **A client without TLS**
+
+        \(ClientTunnel(client: client, servers: servers).manual)
+
         **Identity**
 
-        In access control lists the client is `x509:CN=\(client),O=\(ensemble)`. \(protection)
+        In access control lists the client is `x509:\(subject)`. \(protection)
         \(ownership)\(sessions)
         """
     }
@@ -79,7 +93,7 @@ struct ClientTexts {
         }
         let consequence =
             subtree == nil
-            ? "Every client may read `/`, so give a new top-level node an ACL of its own."
+            ? "Below a closed root, a new top-level node is private to its creator instead."
             : "Its nodes are therefore closed to other applications, unless it gives them another ACL."
         return """
             A node that it creates with the default ACL

@@ -30,7 +30,8 @@ struct EnsembleGrowth {
             }
             var folder = NewFolder()
             try ensemble.addClient(
-                client, servers: report.connect, access: report.access, to: &folder)
+                ensemble.firstSubject(of: client), servers: report.connect, access: report.access,
+                to: &folder)
             try folder.write(to: "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: client))")
             report.clients.append(client)
 

@@ -194,7 +194,7 @@ package struct InitCommand: AsyncParsableCommand {
                     + "--data-dir /var/lib/aviary")
         }
         let subtrees = clientNames.withoutRepetitions.compactMap { client in
-            SecuredEnsemble.subtree(of: client).map { "\($0):\(ensemble.subject(of: client))" }
+            SecuredEnsemble.subtree(of: client).map { "\($0):\(ensemble.firstSubject(of: client))" }
         }
         var folder = NewFolder()
         let password = SuperPassword()
@@ -229,7 +229,8 @@ package struct InitCommand: AsyncParsableCommand {
         report.clients = ([SecuredEnsemble.administrator] + clientNames).withoutRepetitions
         for client in report.clients {
             try ensemble.addClient(
-                client, servers: report.connect, access: report.access, to: &folder,
+                ensemble.firstSubject(of: client), servers: report.connect, access: report.access,
+                to: &folder,
                 under: SecuredEnsemble.folder(ofClient: client) + "/")
         }
         try ensemble.addAuthorities(to: &folder)

@@ -51,7 +51,9 @@ struct InitReport {
         ]
     }
 
-    private func identity(of client: String) -> String { "x509:\(ensemble.subject(of: client))" }
+    private func identity(of client: String) -> String {
+        "x509:\(ensemble.firstSubject(of: client))"
+    }
 
     private func folder(of client: String) -> String {
         "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: client))"

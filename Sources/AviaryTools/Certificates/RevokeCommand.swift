@@ -136,7 +136,7 @@ struct RevokeCommand: AsyncParsableCommand {
             )
         }
         if revoked.contains(where: {
-            $0.facts.name == ensemble.subject(of: SecuredEnsemble.administrator)
+            $0.facts.name == ensemble.firstSubject(of: SecuredEnsemble.administrator).description
         }) {
             output.line(
                 "The password in \(SuperPassword.file) stays valid until you change "

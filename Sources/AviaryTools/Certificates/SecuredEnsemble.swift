@@ -66,7 +66,8 @@ struct SecuredEnsemble {
         [authorityFolder, clientsFolder].contains(folder)
     }
 
-    func subject(of client: String) -> String { "CN=\(client),O=\(name)" }
+    /// A tenant that was removed and added again has another.
+    func firstSubject(of client: String) -> ClientSubject { ClientSubject(client, of: name) }
 
     /// The top-level node that a client owns below a closed root; nil for the administrator, who
     /// needs none, and for the reserved name `zookeeper`.
@@ -105,16 +106,20 @@ struct SecuredEnsemble {
 
     /// - Parameter prefix: the location in the folder, with a slash at the end.
     func addClient(
-        _ client: String, servers: String, access: ClientAccess, to folder: inout NewFolder,
+        _ subject: ClientSubject, servers: String, access: ClientAccess, to folder: inout NewFolder,
         under prefix: String = ""
     ) throws {
-        let texts = ClientTexts(client: client, ensemble: name, servers: servers, access: access)
-        let certificate = try self[.clients].issuer.issue(
-            CertificateRequest(client, roles: [.client]))
-        folder.add("\(prefix)\(client).pem", certificate, isSecret: true)
+        let texts = ClientTexts(subject: subject, servers: servers, access: access)
+        folder.add("\(prefix)\(subject.client).pem", try certificate(for: subject), isSecret: true)
         folder.add(prefix + Self.clientTrustFile, try self[.clients].trustText())
         folder.add("\(prefix)client.properties", texts.properties)
         folder.add("\(prefix)README.md", texts.manual)
+    }
+
+    /// A new key, with its certificate.
+    func certificate(for subject: ClientSubject) throws -> String {
+        try self[.clients].issuer.issue(
+            CertificateRequest(subject.client, unit: subject.unit, roles: [.client]))
     }
 
     // MARK: Existing files
@@ -168,7 +173,15 @@ struct SecuredEnsemble {
             }
             for file in files {
                 guard let text = try FileText.read(file) else { continue }
-                try FileText.replace(file, with: text.replacing(old, with: servers))
+                let tunnels = [String(old), servers].map {
+                    ClientTunnel(client: client, servers: $0)
+                }
+
+                // A single server's address is also a line of the tunnel, so that part is kept apart.
+                let parts = text.split(
+                    separator: tunnels[0].manual, omittingEmptySubsequences: false)
+                let new = parts.map { String($0.replacing(old, with: servers)) }
+                try FileText.replace(file, with: new.joined(separator: tunnels[1].manual))
             }
         }
         try FileText.replace("\(path)/\(Self.connectFile)", with: servers + "\n")

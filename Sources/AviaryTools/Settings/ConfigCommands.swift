@@ -91,7 +91,13 @@ struct SetConfigCommand: AsyncParsableCommand {
                 try editor.members(defining: "enforceQuota").refuseIfAny(
                     whoseFile: "sets enforceQuota")
             }
-            try await editor.checkRecognizes(wanted.tenants.compactMap(\.identity))
+
+            let named = wanted.keys.filter { $0.hasSuffix(".identity") }.compactMap { wanted[$0] }
+            try EnsembleSettingsEditor.checkSpelling(
+                of: (named + wanted.blockedIdentities).compactMap(Identity.init(settingText:)))
+            let users = wanted.tenants.compactMap(\.identity)
+            try await editor.checkRecognizes(users)
+            try editor.checkAdmitsLogins(of: users)
 
             return try await editor.change { settings in
                 for key in wanted.keys where key != SettingsChange.blockedKey {
@@ -115,7 +121,11 @@ struct SetConfigCommand: AsyncParsableCommand {
                 throw ValidationError(SettingsChange.foreignKey(key))
             }
             guard wanted[key] == nil else { throw ValidationError("\(key) is given twice") }
-            wanted[key] = String(setting[equals...].dropFirst()).trimmed
+
+            // A size is stored as a number, which members of every release can read.
+            let value = String(setting[equals...].dropFirst()).trimmed
+            let size = key.hasSuffix(".bytesPerSecond") ? ByteSize(argument: value) : nil
+            wanted[key] = size.map { "\($0.count)" } ?? value
         }
         if wanted[SettingsChange.blockedKey] != nil, wanted.blockedIdentities.isEmpty {
             throw ValidationError(SettingsChange.unblockingAdvice)

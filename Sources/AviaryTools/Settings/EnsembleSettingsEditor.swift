@@ -136,6 +136,40 @@ struct EnsembleSettingsEditor: Sendable {
                 + "log in; \(Self.saslAdvice). Nothing was changed")
     }
 
+    /// Refuses a name that would silently apply to nobody.
+    static func checkSpelling(of identities: [Identity]) throws {
+        // A password's hash is refused for being one, and must not be printed.
+        for identity in identities where identity.scheme != "digest" {
+            guard let doubt = identity.doubt else { continue }
+            throw Refusal(description: "\(identity.settingText.onOneLine) \(doubt)")
+        }
+    }
+
+    /// Refuses a user whose session the members would close, because they demand another kind of login.
+    func checkAdmitsLogins(of identities: [Identity]) throws {
+        for member in members {
+            guard let required = member.facts?.now.settings?["enforce.auth.schemes"] else {
+                continue
+            }
+            let schemes = required.split(separator: ",").map(ByteString.init)
+            guard
+                let user = identities.first(where: {
+                    $0.canBeBlocked && !schemes.contains($0.scheme)
+                })
+            else { continue }
+
+            let way =
+                required == "x509"
+                ? "Let aviary tenant add issue a certificate, which a client without TLS can present "
+                    + "through a tunnel; or write ssl.clientAuth=want and" : "Write"
+            throw Refusal(
+                description: "\(user.settingText) could not log in, because \(member.name) has "
+                    + "enforce.auth.schemes=\(required). \(way) enforce.auth.schemes=\(required),"
+                    + "\(user.scheme) into every zoo.cfg, and restart the members one at a time. "
+                    + "Nothing was changed")
+        }
+    }
+
     /// Stores the result of `edit`, and waits until the members that serve have applied it.
     ///
     /// - Parameter edit: runs again after a concurrent change or a lost connection, so it must be idempotent.

@@ -13,7 +13,11 @@ struct AddTenantCommand: AsyncParsableCommand {
         discussion: """
             Issues the certificate from the directory of aviary init that --client-dir lies in, \
             creates the node /NAME for that identity, and sets the limits. Then it prints the folder \
-            and the connect string to hand over. An existing subtree keeps its ACLs.
+            and the connect string to hand over. An existing subtree keeps its ACLs, and is refused if \
+            the tenant could not use it.
+
+            A name that was removed gets a certificate with a new subject, which takes the old \
+            one's place in the subtree's ACLs. The removed certificate stays blocked.
 
             Repeat the command to change limits. Those that you leave out stay, and 0 lifts one.
 
@@ -43,8 +47,9 @@ struct AddTenantCommand: AsyncParsableCommand {
 
     @Flag(
         help: ArgumentHelp(
-            "Give it the nodes of its subtree that have the ACL world:anyone:cdrwa. "
-                + "Needs the superuser, and the application must be connected with its identity."))
+            "Give it the nodes of its subtree that have the ACL world:anyone:cdrwa; the application "
+                + "must be connected with its identity. If it could not use the subtree, give it "
+                + "also the nodes that have the top node's ACL. Needs the superuser."))
     var close = false
 
     @Flag(help: "One JSON object for scripts.")
@@ -60,9 +65,8 @@ struct AddTenantCommand: AsyncParsableCommand {
     func givenIdentity() throws -> Identity? {
         guard let identity else { return nil }
 
-        let parts = identity.split(separator: ":", maxSplits: 1).map { ByteString(String($0)) }
-        let parsed = parts.count == 2 ? Identity(scheme: parts[0], id: parts[1]) : nil
-        guard let parsed, parsed.isWellFormed, parsed.canBeBlocked else {
+        guard let parsed = Identity(settingText: identity), parsed.isWellFormed, parsed.canBeBlocked
+        else {
             throw ValidationError(
                 "--identity takes a SASL user or a certificate's subject without semicolons, as in "
                     + "sasl:app or x509:CN=app,O=orders. A digest identity is a secret, and stays in "
@@ -92,6 +96,8 @@ struct TenantReport: Sendable {
     /// Nil if the identity is not from the directory of `aviary init`.
     let folder: String?
     var closing: SubtreeCloser.Counts?
+    /// Set if a new identity has taken a removed one's place, without `--close`.
+    var transfer: SubtreeCloser.Counts?
     var notes: [String] = []
 
     func print(to output: Output) {
@@ -103,6 +109,11 @@ struct TenantReport: Sendable {
 
         if let closing {
             output.line("Closed \(closing.closed) of \(Words.count(closing.visited, "node")).")
+        }
+        if let transfer {
+            output.line(
+                "Its identity replaces the removed one on \(transfer.closed) of "
+                    + "\(Words.count(transfer.visited, "node")).")
         }
         for note in notes { output.line("note: \(note)") }
     }

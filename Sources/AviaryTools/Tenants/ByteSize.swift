@@ -1,6 +1,7 @@
 import ArgumentParser
 
-/// A number of bytes, written as in `500`, `64K` or `100M`. The units are powers of 1,024.
+/// A number of bytes, written as in `500`, `64K`, `100MB`, `100Mi` or `1.5G`. The units are powers of
+/// 1,024, however they are spelled.
 struct ByteSize: ExpressibleByArgument, CustomStringConvertible {
     let count: Int
 
@@ -9,15 +10,16 @@ struct ByteSize: ExpressibleByArgument, CustomStringConvertible {
     init(_ count: Int) { self.count = count }
 
     init?(argument: String) {
-        let digits = argument.prefix { $0.isASCII && $0.isNumber }
-        let unit = argument.dropFirst(digits.count).uppercased()
-        guard let number = Int(digits), let power = Self.units.firstIndex(of: unit) else {
-            return nil
-        }
+        guard
+            let (_, digits, prefix) = argument.uppercased()
+                .wholeMatch(of: /([0-9]+(?:\.[0-9]+)?) ?(?:([KMGT])I?)?B?/)?.output,
+            let number = Double(digits), let power = Self.units.firstIndex(of: String(prefix ?? ""))
+        else { return nil }
 
-        let product = number.multipliedReportingOverflow(by: 1 << (10 * power))
-        if product.overflow { return nil }
-        count = product.partialValue
+        // Rounding down could make it 0, which lifts a limit. Half a byte is a typing error.
+        let bytes = number * Double(1 << (10 * power))
+        guard let count = Int(exactly: power == 0 ? bytes : bytes.rounded(.up)) else { return nil }
+        self.count = count
     }
 
     /// The size in the largest unit that fits, with one decimal unless that is 0. It is rounded down.

@@ -3,7 +3,9 @@ import AviaryClient
 import AviaryCommandLine
 import AviaryConfiguration
 import AviaryCore
+import AviaryIssuing
 import AviarySystem
+import AviaryTLS
 import AviaryText
 
 struct ListTenantsCommand: AsyncParsableCommand {
@@ -13,7 +15,11 @@ struct ListTenantsCommand: AsyncParsableCommand {
         discussion: """
             A cell such as 12/50 is the use and the limit. Where a limit applies to each server, the \
             use is that of the busiest one. Rates are measured for half a second. Nodes and bytes \
-            are counted only under a quota, and ? means that a figure could not be read.
+            are counted only under a quota, and ? means that a figure could not be read. After a \
+            restart, the sessions that have moved to a member may take it above its limits.
+
+            If --client-dir lies in the directory from aviary init, its other clients are listed \
+            too. Nothing counts their use until aviary tenant add makes them tenants.
 
             Example:
               aviary tenant list --client-dir orders/clients/admin
@@ -63,13 +69,22 @@ struct ListTenantsCommand: AsyncParsableCommand {
         let blocked = Set(ignoring.isEmpty ? ([stored] + files).flatMap(\.blockedIdentities) : [])
 
         var seen: Set<String> = []
-        let tenants = ([stored] + files).flatMap(\.tenants).filter { seen.insert($0.name).inserted }
+        let tenants = (stored.tenants + files.flatMap(\.tenantsOfFile)).filter {
+            seen.insert($0.name).inserted
+        }
 
-        let uses = await tenants.concurrentMap { tenant -> TenantUse in
+        let counted = tenants.map { tenant in
             var use = TenantUse(
                 tenant, name: names[tenant.name], before: earlier, now: editor.members)
             use.isBlocked = tenant.identity.map { blocked.contains($0.settingText) } ?? false
-            return await use.addingQuota(editor.zk)
+            return use
+        }
+        let others = clientsOfInit().filter { name, identity in
+            !seen.contains(name.key) && !blocked.contains(identity.settingText)
+                && !tenants.contains { $0.identity == identity }
+        }
+        let uses = await (counted + others.map(TenantUse.init)).concurrentMap {
+            await $0.addingQuota(editor.zk)
         }
 
         if !ignoring.isEmpty {
@@ -93,5 +108,24 @@ struct ListTenantsCommand: AsyncParsableCommand {
                 "aviary: warning: the use and the zoo.cfg of \(silent.names) are unknown\n")
         }
         return uses.sorted { $0.name < $1.name }
+    }
+
+    /// The applications that have a valid certificate in the directory from `aviary init`.
+    private func clientsOfInit() -> [(name: TenantName, identity: Identity)] {
+        // An administrator need not be able to read the keys of the CAs.
+        guard let directory = connection.initDirectory,
+            let ensemble = try? SecuredEnsemble(existing: directory)
+        else { return [] }
+
+        let files = ensemble.certificateFiles.filter(\.isActive)
+        return ensemble.clients.compactMap { client in
+            guard SecuredEnsemble.subtree(of: client) != nil, let name = TenantName(client),
+                let file = files.first(where: {
+                    $0.holder == SecuredEnsemble.folder(ofClient: client)
+                }),
+                let subject = try? file.certificate().facts.name
+            else { return nil }
+            return (name, Identity(scheme: "x509", id: ByteString(subject)))
+        }
     }
 }

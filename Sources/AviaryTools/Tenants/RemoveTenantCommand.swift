@@ -14,7 +14,8 @@ struct RemoveTenantCommand: AsyncParsableCommand {
             its sessions expire. If --client-dir lies in the directory from aviary init, the \
             certificate is revoked too. The subtree and its ACLs stay.
 
-            "aviary tenant add" lets the application back in, with a new certificate.
+            "aviary tenant add" lets the application back in. It gets a certificate with a new \
+            subject, and the old subject stays blocked.
 
             Examples:
               aviary tenant remove billing --client-dir orders/clients/admin
@@ -50,7 +51,7 @@ struct RemoveTenantCommand: AsyncParsableCommand {
         try await entry.name.checkOwnsKey(editor)
         let own = try TenantCertificate(of: entry.name, connection).flatMap { $0.exists ? $0 : nil }
         let tenant = entry.tenant(in: try await editor.read())
-        let identity = tenant == nil ? own?.identity : tenant?.identity
+        let identity = tenant == nil ? own?.held?.identity : tenant?.identity
         try checkFiles(for: entry, identity, of: editor)
 
         guard let identity, identity.canBeBlocked else {
@@ -62,7 +63,7 @@ struct RemoveTenantCommand: AsyncParsableCommand {
             throw EnsembleSettingsEditor.Refusal(description: advice)
         }
 
-        let certificate = own?.identity == identity ? own : nil
+        let certificate = own?.held?.identity == identity ? own : nil
         try await certificate?.consultServers()
 
         let subtree = entry.name.subtree
@@ -80,7 +81,9 @@ struct RemoveTenantCommand: AsyncParsableCommand {
         if let certificate {
             try certificate.revoke(reportingTo: output)
         } else if identity.scheme == "x509" {
-            output.line("Its certificate was not revoked; do that with the CA that has issued it.")
+            output.line(
+                "Its certificate was not revoked, which matters only if a restore loses the block; "
+                    + "do that where it was issued.")
         }
     }
 

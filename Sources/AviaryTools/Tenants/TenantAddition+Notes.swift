@@ -16,7 +16,12 @@ extension TenantAddition {
                     + "list them, run: \(command.connection.command("doctor", "--only open-nodes"))"
             )
         }
-        if let certificate, !certificate.isValid {
+        if let certificate = own?.certificate, !needsCertificate, !holdsCertificate {
+            notes.append(
+                "\(Words.forShell(certificate.folder)) has a certificate with another subject, and is "
+                    + "left as it is; to get one for this identity, move that folder away, and repeat the command"
+            )
+        } else if let certificate = own?.certificate, !needsCertificate, !certificate.isValid {
             notes.append(
                 "its certificate is revoked; for a new one, run: aviary certificates renew "
                     + "\(Words.forShell(certificate.ensemble.path)) clients/\(name)")
@@ -31,13 +36,6 @@ extension TenantAddition {
                 "ACLs are not inherited, so new nodes below \(name.subtree) are open to every client; "
                     + "run this, and then close those that exist with --close: "
                     + command.connection.command("config set", "acl.inherit=/"))
-        }
-        if command.limits.setsQuota,
-            editor.members.contains(where: { $0.facts?.now.enforcesQuotas == false })
-        {
-            notes.append(
-                "quotas are not enforced; to enforce all hard quotas, run: "
-                    + command.connection.command("config set", "enforceQuota=true"))
         }
 
         let overridden = editor.members(defining: entry.prefix)
@@ -69,18 +67,33 @@ extension TenantAddition {
                     + command.connection.command("shell", "setAcl -R /zookeeper/quota auth::cdrwa"))
         }
 
-        guard let acl = try await visibleACL(of: name.subtree) else { return notes }
-        if acl.isOpenToAll {
+        let top = try await topNode()
+        let close = command.connection.command("tenant add", "\(name) --close")
+        switch top {
+        case .acl(let acl) where acl.isOpenToAll:
             notes.append(
                 "\(name.subtree) exists, and is open to every client; once the application connects with "
-                    + "its identity, run: \(command.connection.command("tenant add", "\(name) --close"))"
-            )
-        } else if !acl.contains(where: { $0.identity == identity }) {
+                    + "its identity, run: \(close)")
+        case .acl(let acl)
+        where !SubtreeTransfer(top: top, owner: identity, subject: nil, closes: false).admitsOwner:
             notes.append(
-                "\(name.subtree) exists, and its ACL does not name this identity; it stays "
-                    + Words.acl(acl.withoutHashes))
+                "this identity cannot use \(name.subtree), whose ACL is \(Words.acl(acl.withoutHashes)); "
+                    + "to take the subtree away from those who have it now, run: \(close)")
+        case .hidden where isNew:
+            notes.append(
+                "only the superuser can see whether this identity may use \(name.subtree); to check "
+                    + "that, repeat the command as the superuser")
+        case .acl, .hidden, .missing: break
         }
         return notes
+    }
+
+    func topNode() async throws -> TopNode {
+        do {
+            return try await visibleACL(of: name.subtree).map { .acl($0) } ?? .hidden
+        } catch let error as ClientError where error.refusal == .noNode {
+            return .missing
+        }
     }
 
     private func isChangeableByAll(_ path: Path) async throws -> Bool {

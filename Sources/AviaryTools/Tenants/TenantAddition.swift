@@ -8,16 +8,16 @@ import AviaryText
 
 /// One run of `aviary tenant add`. Each step does only what is still missing.
 struct TenantAddition {
-    private typealias Refusal = EnsembleSettingsEditor.Refusal
-
     let command: AddTenantCommand
     let editor: EnsembleSettingsEditor
     let entry: TenantEntry
     let identity: Identity
     /// Nil if the identity is not from the directory of `aviary init`.
-    let certificate: TenantCertificate?
+    let own: (certificate: TenantCertificate, subject: ClientSubject)?
     /// The ensemble's settings when the command began.
-    private let stored: EnsembleSettings
+    let stored: EnsembleSettings
+    /// The identities that those settings or a member's file block.
+    private let blocked: [Identity]
 
     var name: TenantName { entry.name }
     var isNew: Bool { entry.tenant(in: stored) == nil }
@@ -34,14 +34,18 @@ struct TenantAddition {
             $0.name == name.key
         }
         if let known, known.identity?.canBeBlocked != true {
-            throw Refusal(
-                description: "the tenant \(name) is not defined by a certificate or a SASL user; "
-                    + "change it where aviary config show lists it, or choose another name")
+            throw Self.refusal(ofForeign: name, command)
         }
 
+        let files = editor.members.compactMap { $0.report?.file }
+        let blocked = ([stored] + files).flatMap(\.blockedIdentities)
+            .compactMap(Identity.init(settingText:))
         let given = try command.givenIdentity()
-        let own = given == nil ? try TenantCertificate(of: name, command.connection) : nil
-        guard let identity = given ?? known?.identity ?? own?.identity else {
+        let certificate = given == nil ? try TenantCertificate(of: name, command.connection) : nil
+        guard
+            let identity = given ?? known?.identity
+                ?? certificate?.subjectOfNewTenant(despite: blocked).identity
+        else {
             throw UsageError(
                 "a new tenant needs an identity; pass --client-dir with the folder clients/admin "
                     + "inside the directory from aviary init, which then issues a certificate, or "
@@ -51,49 +55,80 @@ struct TenantAddition {
         self.command = command
         self.editor = editor
         self.stored = stored
+        self.blocked = blocked
         self.identity = identity
         entry = TenantEntry(name: name)
-        certificate = own?.identity == identity ? own : nil
+        own = certificate.flatMap { own in own.firstSubject.namesake(identity).map { (own, $0) } }
     }
 
     func run() async throws -> TenantReport {
         let nodes = TreeChange(
             zk: editor.zk, task: "creating \(name.subtree), or setting its quota,", plan: planNodes)
         try checkFiles()
+        if isNew { try EnsembleSettingsEditor.checkSpelling(of: [identity]) }
         var trial = stored
         try edit(&trial)
         try trial.validate()
         try await editor.checkRecognizes([identity])
+        if isNew { try editor.checkAdmitsLogins(of: [identity]) }
+
+        let top = try await topNode()
+        let transfer = SubtreeTransfer(
+            top: top, owner: identity, subject: own?.subject, closes: command.close)
+        let walks = command.close || isReplacingSubject
+        if walks {
+            try await editor.zk.requireSuperuser(
+                for: command.close ? "--close" : "giving \(name.subtree) to a new certificate")
+        }
         try await rehearse(nodes)
+        try checkProtection(creating: top == .missing)
+        try checkIsUsable(top, by: transfer)
+        if needsCertificate { try await own?.certificate.consultServers() }
+        if command.close, !transfer.isHandover { try await checkIsConnected(closing: top) }
 
-        // Only a removed tenant gets a new certificate, and not one whose key may have leaked.
-        let issuing = certificate.flatMap { !$0.exists || isNew && !$0.isValid ? $0 : nil }
-        var notes: [String] = []
-        if let issuing { notes += try await checkDirectory(of: issuing) }
-        if command.close { try await checkIsConnected() }
-
-        // The settings come last: they unblock a removed tenant, and mark the addition as complete.
-        try issuing?.issue(access: access)
+        // The settings unblock a SASL user, so its quota comes first. They also decide between two
+        // commands that have drawn different subjects, so the ACLs follow them.
         try await nodes.commit()
         try await editor.change(edit)
+        let counts = walks ? try await transfer.run(on: name.subtree, editor.zk) : nil
+
+        // The certificate comes last. While it is missing, a repeated command walks the subtree again.
+        if needsCertificate, let own { try own.certificate.issue(own.subject, access: access) }
 
         var report = TenantReport(
             name: name, identity: identity, isNew: isNew,
-            connect: try servers() + name.subtree.description, folder: certificate?.folder)
-        if command.close {
-            report.closing = try await SubtreeCloser(zk: editor.zk, acl: acl).close(name.subtree)
-        }
-        report.notes = notes + (try await self.notes(after: report.closing))
+            connect: try servers() + name.subtree.description,
+            folder: needsCertificate || holdsCertificate ? own?.certificate.folder : nil)
+        if command.close { report.closing = counts }
+        if !command.close, counts?.closed ?? 0 > 0 { report.transfer = counts }
+        report.notes = try await notes(after: counts)
         return report
     }
 
-    /// The members' `acl.inherit`, as far as all of them have it.
+    /// Whether the folder has a certificate for the identity, which may be revoked.
+    var holdsCertificate: Bool { own.map { $0.certificate.held == $0.subject } ?? false }
+
+    /// Whether the folder gets a new certificate. A key that still works is never overwritten, and a
+    /// tenant whose key may have leaked gets another only from `certificates renew`.
+    var needsCertificate: Bool {
+        guard let certificate = own?.certificate else { return false }
+        if !certificate.exists { return true }
+        if holdsCertificate { return isNew && !certificate.isValid }
+        return !certificate.isValid
+            || certificate.held.map { blocked.contains($0.identity) } == true
+    }
+
+    /// Whether the subtree's ACLs may name an earlier subject of this name.
+    private var isReplacingSubject: Bool {
+        guard let subject = own?.subject, isNew || needsCertificate else { return false }
+        return subject.unit != nil || blocked.contains { subject.namesake($0) != nil }
+    }
+
+    /// Whether `acl.inherit` covers the subtree: in the ensemble's settings, or on all members.
     var inheritsACLs: Bool {
         let known = editor.members.filter(\.isKnown).compactMap(\.facts)
-        return !known.isEmpty
-            && known.allSatisfy {
-                ACLInheritance($0.now.inheritedPaths).passesOn(from: name.subtree)
-            }
+        let lists = known.isEmpty ? [stored.inheritedPaths] : known.map(\.now.inheritedPaths)
+        return lists.allSatisfy { ACLInheritance($0).passesOn(from: name.subtree) }
     }
 
     private var access: ClientAccess {
@@ -106,7 +141,7 @@ struct TenantAddition {
     }
 
     private func servers() throws -> String {
-        try certificate?.ensemble.connectString()
+        try own?.certificate.ensemble.connectString()
             ?? editor.probe.hosts.map(\.description).joined(separator: ",")
     }
 
@@ -123,115 +158,18 @@ struct TenantAddition {
         if entry.tenant(in: settings) == nil { define(in: &settings) }
         command.limits.apply(to: entry, in: &settings)
 
+        // A SASL user returns under its old name. `checkConflicts` has refused a blocked certificate.
         settings.blockedIdentities.removeAll { $0 == identity.settingText }
         if command.feed == true { entry.grantFeed(to: identity, in: &settings) }
         if command.feed == false { entry.withdrawFeed(from: identity, in: &settings) }
     }
 
     /// The new tenant replaces one of the same name in the files, so it starts with that one's limits.
-    private func define(in settings: inout EnsembleSettings) {
+    func define(in settings: inout EnsembleSettings) {
         let file = editor.members.compactMap { $0.report?.file }.first {
             entry.tenant(in: $0) != nil
         }
         for key in file?.keys ?? [] where key.hasPrefix(entry.prefix) { settings[key] = file?[key] }
         settings[entry.prefix + "identity"] = identity.settingText
-    }
-
-    // MARK: Checks
-
-    private func checkConflicts(in settings: EnsembleSettings) throws {
-        let present = entry.tenant(in: settings)
-        let remove = command.connection.command("tenant remove", "\(name)")
-        if let present, present.identity != identity {
-            throw Refusal(
-                description:
-                    "the tenant \(name) has another identity; leave out --identity to change "
-                    + "its limits, or first lock that identity out with: \(remove)")
-        }
-        if present != nil, settings.blockedIdentities.contains(identity.settingText) {
-            throw Refusal(
-                description: "\(identity.settingText) is blocked; to let it back in, finish its "
-                    + "removal, and then add it again: \(remove)")
-        }
-
-        if let twin = settings.tenants.first(where: isTwin) {
-            throw Refusal(description: "\(identity.settingText) is already the tenant \(twin.name)")
-        }
-        if command.feed == true, let other = entry.grantee(in: settings),
-            other != identity.settingText
-        {
-            throw Refusal(
-                description: "the grant feed.\(name.key) belongs to \(other); give it another name "
-                    + "with aviary config")
-        }
-    }
-
-    /// Refuses what a member's `zoo.cfg` would undo, and what would silently override that file.
-    private func checkFiles() throws {
-        try editor.checkFilesAdmit(identity.settingText)
-        if command.feed != nil {
-            try editor.members(defining: entry.grantPrefix)
-                .refuseIfAny(whoseFile: "has the grant feed.\(name.key)")
-        }
-
-        guard isNew else { return }
-        try editor.members.filter { $0.fileTenants.contains(where: isTwin) }
-            .refuseIfAny(whoseFile: "has \(identity.settingText) as a tenant of another name")
-        let namesakes = editor.members.filter { member in
-            member.fileTenants.contains { $0.name == name.key && $0.identity != identity }
-        }
-        try namesakes.refuseIfAny(whoseFile: "has the tenant \(name.key) with another identity")
-    }
-
-    private func isTwin(_ tenant: Tenant) -> Bool {
-        tenant.identity == identity && tenant.name != name.key
-    }
-
-    private func rehearse(_ nodes: TreeChange) async throws {
-        if command.close { try await editor.zk.requireSuperuser(for: "--close") }
-        do {
-            try await nodes.rehearse()
-        } catch let error as ClientError where error.refusal == .invalidACL {
-            throw Refusal(
-                description:
-                    "the servers take no ACL for \(identity.settingText), because they have no "
-                    + "logins by \(identity.scheme); set those up first. Nothing was changed")
-        }
-    }
-
-    /// Refuses an outdated copy of the directory, as `init` does.
-    ///
-    /// - Returns: a note if unblocking the identity may let a revoked certificate back in.
-    private func checkDirectory(of certificate: TenantCertificate) async throws -> [String] {
-        let ensemble = certificate.ensemble
-        let servers = try await certificate.consultServers()
-        let isDeployed = servers.warnings.isEmpty && servers.differences(from: ensemble).isEmpty
-        if !certificate.exists || isDeployed { return [] }
-
-        return [
-            "the earlier certificate of \(name) works again on each server that has not loaded "
-                + "\(EnsembleCA.Side.clients.revocationFile) from its folder in \(ensemble.path); "
-                + "a server loads it within 10 seconds of the copy"
-        ]
-    }
-
-    /// Members count connections only for tenants, so a new one is defined first, without limits.
-    private func checkIsConnected() async throws {
-        if isNew { try await editor.change { define(in: &$0) } }
-
-        let metric = "\(name.key)_tenant_connections"
-        let isConnected = try await EnsembleSettingsEditor.run(command.connection, asking: ["mntr"])
-        {
-            $0.members.contains { ($0.metric(metric) ?? 0) > 0 }
-        }
-        if isConnected { return }
-
-        if isNew { try await editor.change { $0.removeKeys(withPrefix: entry.prefix) } }
-        let first =
-            certificate?.isValid == false ? "Add it without --close, to get its folder. " : ""
-        throw Refusal(
-            description: "no member reports a connection of \(identity.settingText), so closing "
-                + "\(name.subtree) could lock the application out. \(first)Once all its processes "
-                + "log in with that identity, repeat the command. Nothing was changed")
     }
 }

@@ -1,35 +1,49 @@
 import AviaryCommandLine
-import AviaryConfiguration
+import AviaryCore
 import AviaryIssuing
 import AviarySystem
+import AviaryTLS
 import AviaryText
 import AviaryWire
 
-/// The folder and certificate that a tenant has, or would get, in a directory from `aviary init`.
+/// The folder and certificate that a tenant has, or would get, in a directory from `aviary init`. The
+/// properties describe the folder as the command found it.
 struct TenantCertificate {
     let ensemble: SecuredEnsemble
-    private let client: String
+    let firstSubject: ClientSubject
+    /// The subject of the folder's certificate; nil if there is none, or it is of another name.
+    private(set) var held: ClientSubject?
+    private(set) var exists = false
+    private(set) var isValid = false
+
+    private var client: String { firstSubject.client }
 
     /// Nil unless the command's `--client-dir` lies in such a directory.
     init?(of name: TenantName, _ connection: AuthenticatedServers) throws {
         guard let directory = connection.initDirectory, SecuredEnsemble.isName(name.description)
         else { return nil }
         ensemble = try SecuredEnsemble.open(directory)
-        client = name.description
+        firstSubject = ensemble.firstSubject(of: name.description)
+
+        guard let file = file(in: ensemble) else { return }
+        held = try subject(in: file)
+        (exists, isValid) = (true, file.isActive)
     }
 
-    var identity: Identity {
-        Identity(scheme: "x509", id: ByteString(ensemble.subject(of: client)))
+    /// The subject for a tenant that the ensemble does not have. A block is never lifted, so it is
+    /// all that has to be remembered of a removal, and every copy of the directory sees it.
+    func subjectOfNewTenant(despite blocked: [Identity]) -> ClientSubject {
+        let former = blocked.compactMap(firstSubject.namesake)
+        if former.isEmpty { return held ?? firstSubject }
+        if let held, isValid, !former.contains(held) { return held }
+        return firstSubject.successor()
     }
 
     var folder: String { "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: client))" }
-    var exists: Bool { file(in: ensemble) != nil }
-    var isValid: Bool { file(in: ensemble)?.isActive == true }
 
     /// Checks the directory against the servers. After each removal they lack its revocation list for a
     /// while, so that difference alone does not suggest an outdated copy.
-    @discardableResult
-    func consultServers() async throws -> Deployment {
+    func consultServers() async throws {
         let deployment = try await ensemble.checkedDeployment(isOffline: false)
         let list = EnsembleCA.Side.clients.revocationFile
         let waiting = deployment.reports.filter { server, report in
@@ -46,20 +60,23 @@ struct TenantCertificate {
                     + "\(waiting.joined(separator: ", ")). A server loads it within 10 seconds of the copy. "
                     + "If the last revocation was made in another directory, use that one\n")
         }
-        return deployment
     }
 
-    /// Writes the folder, or replaces a revoked certificate in it. A valid certificate stays.
-    func issue(access: ClientAccess) throws {
+    /// Writes the folder, or replaces its certificate. A valid certificate with this subject stays.
+    func issue(_ subject: ClientSubject, access: ClientAccess) throws {
         try SecuredEnsemble.locked(ensemble.path) { current in
-            if let file = file(in: current) {
-                if !file.isActive { try current.renew([file]) }
-                return
+            let servers = try current.connectString()
+            guard let file = file(in: current) else {
+                var new = NewFolder()
+                try current.addClient(subject, servers: servers, access: access, to: &new)
+                return try new.write(to: folder)
             }
-            var new = NewFolder()
-            try current.addClient(
-                client, servers: try current.connectString(), access: access, to: &new)
-            try new.write(to: folder)
+            if file.isActive, try self.subject(in: file) == subject { return }
+
+            // The certificate comes last, since it tells a repeated command that the folder is done.
+            let texts = ClientTexts(subject: subject, servers: servers, access: access)
+            try FileText.replace("\(folder)/README.md", with: texts.manual)
+            try file.replace(with: try current.certificate(for: subject))
         }
     }
 
@@ -78,6 +95,11 @@ struct TenantCertificate {
             output.line("Revoked \(Words.count(issued.count, "certificate")) in \(folder).")
             try Delivery(ensemble: current, paths: lists).print(to: output)
         }
+    }
+
+    private func subject(in file: CertificateFile) throws -> ClientSubject? {
+        let name = try file.certificate().facts.name
+        return firstSubject.namesake(Identity(scheme: "x509", id: ByteString(name)))
     }
 
     private func file(in ensemble: SecuredEnsemble) -> CertificateFile? {

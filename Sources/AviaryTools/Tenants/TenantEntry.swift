@@ -36,6 +36,13 @@ extension Tenant {
 }
 
 extension Identity {
+    /// Nil unless the text has a scheme.
+    init?(settingText text: String) {
+        let parts = text.split(separator: ":", maxSplits: 1).map { ByteString(String($0)) }
+        guard parts.count == 2 else { return nil }
+        self.init(scheme: parts[0], id: parts[1])
+    }
+
     /// The identity as the value of a setting.
     var settingText: String { "\(scheme):\(id)" }
 
@@ -48,7 +55,7 @@ extension Identity {
 extension SettingsMember {
     /// The tenants in the member's `zoo.cfg`, also those that the ensemble's settings override.
     var fileTenants: [Tenant] {
-        report.map { $0.file.tenants + $0.overridden.tenants } ?? []
+        report.map { $0.file.tenantsOfFile + $0.overridden.tenantsOfFile } ?? []
     }
 
     /// A value of `mntr`; nil if the member has not reported it.

@@ -60,6 +60,14 @@ struct TenantUse: Sendable {
         }
     }
 
+    /// A client from `aviary init` that is no tenant yet, so that no member counts its use.
+    init(_ name: TenantName, _ identity: Identity) {
+        self.name = name.description
+        tenant = Tenant(name: name.key, scope: .identity(identity))
+        subtree = name.subtree
+        figures = [:]
+    }
+
     func addingQuota(_ zk: ZooKeeper) async -> TenantUse {
         func known(_ number: Int64) -> Int? { number < 0 ? nil : Int(number) }
 

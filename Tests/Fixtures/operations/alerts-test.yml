@@ -126,6 +126,26 @@ tests:
         eval_time: 10m
         exp_samples: [{labels: '{alertname="ZooKeeperTwoLeaders", job="zookeeper"}', value: 1}]
 
+  - name: one tenant fills up, one is refused a large write, and one has room
+    interval: 1m
+    input_series:
+      - {series: 'aviary_tenant_fullness_ratio{job="zookeeper", instance="zk1", key="a"}', values: '0.7x9 0.8x19'}
+      - {series: 'aviary_tenant_fullness_ratio{job="zookeeper", instance="zk2", key="a"}', values: '0.1x29'}
+      - {series: 'aviary_tenant_fullness_ratio{job="zookeeper", instance="zk1", key="b"}', values: '0.1x29'}
+      - {series: 'aviary_tenant_refusals{job="zookeeper", instance="zk1", key="b"}', values: '0x9 1x19'}
+      - {series: 'aviary_tenant_fullness_ratio{job="zookeeper", instance="zk1", key="c"}', values: '0.79x29'}
+      - {series: 'aviary_tenant_refusals{job="zookeeper", instance="zk1", key="c"}', values: '5x29'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 9m, exp_samples: []}
+      - expr: count by (alertname, key) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="AviaryTenantFilling", key="a"}', value: 1}
+          - {labels: '{alertname="AviaryTenantFilling", key="b"}', value: 1}
+      - expr: count by (key) (ALERTS{alertstate="firing"})
+        eval_time: 28m
+        exp_samples: [{labels: '{key="a"}', value: 1}]
+
   - name: the tree fills up, and another has no limit
     interval: 1m
     input_series:

@@ -12,6 +12,8 @@ MULTI_READ, SET_WATCHES, GET_EPHEMERALS, GET_ALL_CHILDREN_NUMBER, ADD_WATCH = 22
 CONTAINER, TTL = 4, 5
 SYSTEM_ERROR = -1
 QUOTA_EXCEEDED = -125
+# A tenant's own limits refuse with SystemError.
+LIMIT_REACHED = -1
 EVENT_XID = -1
 PING_FRAME = struct.pack(">iii", 8, rawclient.PING_XID, rawclient.PING)
 

@@ -223,6 +223,20 @@ groups:
           description: >-
             Delete nodes, or raise the lowest memory limit; aviary doctor names the member that has it.
 
+      - alert: AviaryTenantFilling
+        expr: >-
+          max by (job, key) (aviary_tenant_fullness_ratio) >= 0.8
+          or sum by (job, key) (increase(aviary_tenant_refusals[10m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/operate.md#a-tenant-is-full
+          finding: tenant-full
+          summary: "The tenant {{ $labels.key }} uses 80% of a limit or of its quota, or has been refused."
+          description: >-
+            aviary tenant list shows which limit it is. Look for a leak in the application, or raise the limit with
+            aviary tenant add.
+
       - alert: AviaryDiskFilling
         expr: aviary_disk_free_bytes / aviary_disk_size_bytes < 0.1
         for: 10m

@@ -224,6 +224,15 @@ def full_tree(site):
     site.write(*(operations.delete(f"/{number}") for number in range(count)))
 
 
+def full_tenant(site):
+    site.write(operations.create("/app"))
+    client = site.client()
+    for number in range(6):
+        client.create(f"/app/{number}", flags=rawclient.EPHEMERAL)
+    with site.keeping(client):
+        yield
+
+
 def backup_with_history(site, *options):
     site.start_backup(*options)
     with site.writing():

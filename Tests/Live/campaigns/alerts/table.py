@@ -57,6 +57,8 @@ ROWS = [
     Row(faults.watch_leak, "memory: .*watches", ("AviaryMemoryFilling",), "operate.md#memory-is-short", settings=SMALL),
     Row(faults.full_tree, "tree-full:", ("AviaryTreeFull", "AviaryTreeFilling"),
         "operate.md#a-full-tree", "the tree has used up its share", settings=SMALL),
+    Row(faults.full_tenant, "tenant-full:", ("AviaryTenantFilling",), "operate.md#a-tenant-is-full",
+        "a tenant has reached a limit", settings=("tenant.app.path=/app", "tenant.app.ephemerals=5")),
     Row(faults.dead_backup, "backup: .*has stopped", ("AviaryBackupLagging",), "operate.md#a-backup-is-late"),
     # Only Prometheus remembers the earlier range.
     Row(faults.unmounted_backup_disk, "", ("AviaryBackupCollapsed",), "operate.md#a-backup-has-lost-its-history"),

@@ -7,7 +7,7 @@ import harness
 from harness import rawclient, wait_until
 from harness.marks import needs_kazoo
 
-QUOTA_EXCEEDED = -125
+LIMIT_REACHED = -1
 
 
 def metric(server, name):
@@ -77,7 +77,7 @@ class Tenants(harness.ServerCase):
         client = self.server.client()
         client.create("/few")
         errors = [client.create(f"/few/{name}", flags=rawclient.EPHEMERAL).error for name in "abc"]
-        self.assertEqual(errors, [rawclient.OK, rawclient.OK, QUOTA_EXCEEDED])
+        self.assertEqual(errors, [rawclient.OK, rawclient.OK, LIMIT_REACHED])
         self.assertEqual(metric(self.server, "few_tenant_refusals"), 1)
         client.close_session()
         self.assertEqual(metric(self.server, "few_tenant_ephemerals"), 0)

@@ -15,7 +15,7 @@ RULES = harness.ROOT / 'docs' / 'alerts.yml'
 DASHBOARD = harness.ROOT / 'docs' / 'grafana.json'
 RECORDED = harness.FIXTURES / 'operations'
 # What else there is in a query besides names of metrics.
-WORDS = {'and', 'avg', 'by', 'changes', 'count', 'dir', 'floor', 'increase', 'instance', 'job', 'max',
+WORDS = {'and', 'avg', 'by', 'changes', 'count', 'dir', 'floor', 'increase', 'instance', 'job', 'key', 'max',
          'max_over_time', 'min', 'group_left', 'time', 'on', 'or', 'rate', 'sum', 'timestamp', 'unless', 'up',
          'avg_over_time', 'min_over_time', 'vector'}
 # Alerts that a busy machine may deserve.
@@ -47,6 +47,9 @@ class Prometheus(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.ensemble, admins = admin.ensemble(3)
+        for member in cls.ensemble.members:
+            with open(member.configuration, 'a', encoding='utf-8') as file:
+                file.write('tenant.app.path=/app\n')
         cls.addClassCleanup(cls.ensemble.stop)
         cls.ensemble.start()
         cls.admins = list(admins.values())

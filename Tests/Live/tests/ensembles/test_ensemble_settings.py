@@ -11,7 +11,7 @@ import harness
 from harness import admin, ensembles, operations, rawclient, realm, tls, wait_until
 from harness.ensembles import AVIARY
 from harness.marks import needs_kazoo, only_aviary
-from harness.operations import QUOTA_EXCEEDED, create, delete, get, multi, set_data
+from harness.operations import LIMIT_REACHED, QUOTA_EXCEEDED, create, delete, get, multi, set_data
 from harness.rawclient import EPHEMERAL, NO_AUTH, NO_NODE, OK, SEQUENCE
 
 NODE = "/zookeeper/config/settings"
@@ -54,7 +54,7 @@ class SettingsCase(unittest.TestCase):
         client.create("/app")
         errors = [client.create("/app/e", flags=EPHEMERAL | SEQUENCE).error for _ in range(limit + 1)]
         client.close_session()
-        self.assertEqual([OK] * limit + [QUOTA_EXCEEDED], errors)
+        self.assertEqual([OK] * limit + [LIMIT_REACHED], errors)
 
 
 class Writes(SettingsCase):

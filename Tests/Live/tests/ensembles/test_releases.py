@@ -477,9 +477,10 @@ class RecordingsOf200(RecordingsOf110):
         orders = self.isolated_orders()
         releases.start_init(orders)
         client = releases.tls_client(orders, "billing")
-        for kind, flags in (("ephemeral", rawclient.EPHEMERAL), ("persistent", 0)):
+        for kind, flags, refusal in (("ephemeral", rawclient.EPHEMERAL, operations.LIMIT_REACHED),
+                                     ("persistent", 0, operations.QUOTA_EXCEEDED)):
             errors = [client.create(f"/billing/{kind}{n}", flags=flags).error for n in range(2)]
-            self.assertEqual([rawclient.OK, operations.QUOTA_EXCEEDED], errors, kind)
+            self.assertEqual([rawclient.OK, refusal], errors, kind)
 
         followed = aviary("changes", "/billing", "--once", "--client-dir", orders / "clients/billing")
         self.assertIn("/billing/persistent0", followed)

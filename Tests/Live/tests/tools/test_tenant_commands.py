@@ -12,12 +12,11 @@ import shutil
 import threading
 import time
 
-from harness import applications, bulk, isolated, operations, rawclient, realm, releases, wait_until
-from harness.isolated import IsolatedCase, acls, owned_by
-from harness.operations import QUOTA_EXCEEDED
+from harness import applications, bulk, isolated, operations, rawclient, realm, releases, tenants, wait_until
+from harness.isolated import acls, owned_by
+from harness.operations import LIMIT_REACHED, QUOTA_EXCEEDED
 from harness.rawclient import EPHEMERAL, NO_AUTH, OK
 
-SETTINGS = "/zookeeper/config/settings"
 OPEN = [(31, "world", "anyone")]
 LIMITS = ("--connections", 1, "--watches", 1, "--ephemerals", 2, "--nodes", 4, "--bytes", "1K")
 WAIT_SECONDS = 90
@@ -30,45 +29,14 @@ def holders(client, lock):
     return [] if reply.error == rawclient.NO_NODE else operations.names(reply.body)
 
 
-class TenantCase(IsolatedCase):
-    def tenant(self, *words, client="admin"):
-        return self.ends(0, "tenant", *words, *self.login(client))
-
-    def listed(self):
-        return {row["name"]: row for row in self.lines("tenant", "list", *self.login())}
-
-    def settings(self):
-        admin = self.connect("admin")
-        admin.call(*operations.sync())
-        reply = admin.call(*operations.get(SETTINGS))
-        return [] if reply.error else reply.body.buffer().decode().splitlines()
-
-    def state(self):
-        """All that a refused command must leave as it is. The settings' node may come to exist, empty."""
-        tree = acls(self.connect("admin"), "/zookeeper/quota")
-        top = operations.names(self.connect("admin").call(*operations.children("/")).body)
-        return tree, sorted(top), self.settings(), sorted((self.orders / "clients").rglob("*"))
-
-    def assert_refused(self, reason, *words, client="admin"):
-        before = self.state()
-        run = self.run_tool("tenant", *words, *self.login(client))
-        self.assertEqual(1, run.returncode, run.stdout + run.stderr)
-        self.assertRegex(run.stderr, reason)
-        self.assertEqual(before, self.state())
-
-    def is_admitted(self, client, member=None):
-        with contextlib.suppress(OSError, rawclient.Refused):
-            (member or self.running[0]).connect(client).close_session()
-            return True
-        return False
-
+class LimitedCase(tenants.TenantCase):
     def assert_each_limit_holds(self, name, member):
         """For a tenant with `LIMITS`, an empty subtree and no connection to the member."""
         top, client = f"/{name}", self.connect(name, member)
         errors = [client.create(f"{top}/e{n}", flags=EPHEMERAL).error for n in range(3)]
-        self.assertEqual([OK, OK, QUOTA_EXCEEDED], errors, "ephemerals")
+        self.assertEqual([OK, OK, LIMIT_REACHED], errors, "ephemerals")
         errors = [client.call(*operations.get(f"{top}/e{n}", watch=True)).error for n in range(2)]
-        self.assertEqual([OK, QUOTA_EXCEEDED], errors, "watches")
+        self.assertEqual([OK, LIMIT_REACHED], errors, "watches")
         errors = [client.call(*operations.set_data(top, b"x" * size)).error for size in (1025, 1024)]
         self.assertEqual([QUOTA_EXCEEDED, OK], errors, "bytes")
         self.assertEqual([OK, QUOTA_EXCEEDED], [client.create(f"{top}/n{n}").error for n in range(2)], "nodes")
@@ -76,7 +44,7 @@ class TenantCase(IsolatedCase):
         return client
 
 
-class OneServer(TenantCase):
+class OneServer(LimitedCase):
     def test_a_tenant_is_added_limited_removed_and_added_again(self):
         self.start(count=1)
         name = "my-app.v2"
@@ -119,7 +87,7 @@ class OneServer(TenantCase):
         self.assertEqual({"/app": owned_by("app"), "/app/a": own, "/app/a/b": owned_by("app")}, acls(admin, "/app"))
 
 
-class Variations(TenantCase):
+class Variations(LimitedCase):
     def test_rights_are_checked_before_the_first_write(self):
         self.start("administrators=x509:CN=jobs,O=orders", count=1)
         self.tenant("add", "app", "--nodes", 10)
@@ -139,7 +107,8 @@ class Variations(TenantCase):
         self.tenant("remove", "a.b", "--delete-data")
 
         limits = {name: row["limits"] for name, row in self.listed().items()}
-        self.assertEqual({name: {"nodes": n, "watches": n} for n, name in enumerate(names, 1) if name != "a.b"}, limits)
+        expected = {name: {"nodes": n, "watches": n} for n, name in enumerate(names, 1) if name != "a.b"}
+        self.assertEqual({"app": {}, "jobs": {}} | expected, limits)
         self.assertNotIn("a.b", self.state()[1])
 
     def test_a_key_does_not_stand_for_its_application(self):
@@ -161,9 +130,11 @@ class Variations(TenantCase):
             self.assertIn("authProvider.1=", self.run_tool(*words, *self.login()).stderr)
 
     def test_a_sasl_user_is_added_with_the_provider(self):
-        self.start(realm.SASL_PROVIDER, count=1)
-        for name in ("app", "new"):
-            self.tenant("add", name, "--identity", f"sasl:{name}")
+        self.start(realm.SASL_PROVIDER, "enforce.auth.enabled=false", count=1)
+        self.tenant("add", "app", "--identity", "sasl:app", "--close")
+        for command in ("add", "remove", "add"):
+            self.tenant(command, "new", *(("--identity", "sasl:new") if command == "add" else ()))
+        self.assertEqual([], [line for line in self.settings() if line.startswith("blockedIdentities")])
         self.assertEqual("", self.run_tool("tenant", "list", *self.login()).stderr)
 
     def test_a_fresh_revocation_is_not_taken_for_an_outdated_directory(self):
@@ -229,8 +200,12 @@ class Variations(TenantCase):
     def test_the_printed_commands_close_each_gap_of_an_open_ensemble(self):
         (folder,) = self.init("--no-isolated", count=1)
         releases.start(self.member(folder))
+        self.assert_refused("ACLs are not inherited.*quotas are not enforced", "add", "new", "--nodes", 2)
+        refusal = self.run_tool("tenant", "add", "new", "--nodes", 2, *self.login()).stderr
+        self.ends(0, *shlex.split(refusal.rpartition(": aviary ")[2]))
+
         notes = self.value("tenant", "add", "new", "--nodes", 2, *self.login())["notes"]
-        self.assertEqual(5, len(notes))
+        self.assertEqual(3, len(notes))
         for note in notes:
             self.ends(0, *shlex.split(note.partition(": aviary ")[2]))
 
@@ -242,7 +217,7 @@ class Variations(TenantCase):
         self.assertEqual(owned_by("new"), acls(client, "/new")["/new/a"])
 
 
-class Large(TenantCase):
+class Large(LimitedCase):
     def start_with_observer(self):
         self.start()
         self.add_member("--observer")
@@ -306,7 +281,7 @@ class Large(TenantCase):
             self.assertEqual(OK, client.create("/small/n1").error)
             self.assert_rate_delays("small", observer, "--requests-per-second", 20)
             self.assert_rate_delays("small", observer, "--requests-per-second", 0, "--bytes-per-second", "20K")
-            self.assertEqual(1 + TENANTS, len(self.timed("list").splitlines()))
+            self.assertEqual(3 + TENANTS, len(self.timed("list").splitlines()))
 
             for name in ("small", "java", "python"):
                 self.timed("remove", name)

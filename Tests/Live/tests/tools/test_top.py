@@ -169,7 +169,7 @@ class OneServer(TopCase):
         client.call(*operations.exists("/app/a", watch=True))
         append(server, "tenant.app.watches=1", "maxCnxns=77")
         reload(server, "keys=maxCnxns")
-        self.assertEqual(-125, client.call(*operations.exists("/app/b", watch=True)).error)
+        self.assertEqual(operations.LIMIT_REACHED, client.call(*operations.exists("/app/b", watch=True)).error)
         self.assertIn("tenant.app.watches", self.http.ask("/api/settings")[2])
         server.client()
         self.assertIn("client connected", server.log_text())
