@@ -274,11 +274,14 @@ struct EnsembleSettingsEditor: Sendable {
     }
 
     private func notAnAdministrator() async -> Refusal {
-        let own = ((try? await zk.whoAmI()) ?? []).map(\.redactedText)
+        let own = (try? await zk.whoAmI()) ?? []
+        let advice =
+            own.contains(where: \.isAuthenticated)
+            ? "Check the login, use a superuser's, or add this one to administrators in every zoo.cfg"
+            : "Log in as one, with --auth or --client-dir; access.md says how to name the first"
         return Refusal(
             description: "only administrators may change the ensemble's settings, and the server "
-                + "sees \(own.joined(separator: " and ")). Check the login, use a superuser's, or add "
-                + "this one to administrators in every zoo.cfg")
+                + "sees \(own.map(\.redactedText).joined(separator: " and ")). \(advice)")
     }
 
     /// Whether another client has written the node since it was read.

@@ -50,7 +50,8 @@ struct RemoveTenantCommand: AsyncParsableCommand {
         let entry = TenantEntry(name: try TenantName(argument: name))
         try await entry.name.checkOwnsKey(editor)
         let own = try TenantCertificate(of: entry.name, connection).flatMap { $0.exists ? $0 : nil }
-        let tenant = entry.tenant(in: try await editor.read())
+        let stored = try await editor.read()
+        let tenant = entry.tenant(in: stored)
         let identity = tenant == nil ? own?.held?.identity : tenant?.identity
         try checkFiles(for: entry, identity, of: editor)
 
@@ -63,15 +64,22 @@ struct RemoveTenantCommand: AsyncParsableCommand {
             throw EnsembleSettingsEditor.Refusal(description: advice)
         }
 
-        let certificate = own?.held?.identity == identity ? own : nil
+        // After a restore, the folder may have a later subject than the ensemble knows. An earlier one
+        // is blocked, and means that the directory is an outdated copy.
+        let held = own?.firstSubject.namesake(identity) == nil ? nil : own?.held?.identity
+        let isOutdated = held.map {
+            $0 != identity && stored.blockedIdentities.contains($0.settingText)
+        }
+        let certificate = isOutdated == false ? own : nil
         try await certificate?.consultServers()
 
         let subtree = entry.name.subtree
         let hasSubtree = try await editor.zk.hasNode(subtree)
-        try await lockOut(entry, identity, with: editor)
+        try await lockOut(entry, identity, and: held, with: editor)
 
         output.line(output.bold("Removed the tenant \(entry.name)."))
         output.line("\(identity.settingText) is blocked, and its sessions will expire.")
+        if tenant != nil { output.line("Its limits and its quota are deleted.") }
         if hasSubtree {
             output.line(
                 deleteData ? "Deleted \(subtree)." : "\(subtree) keeps its nodes and their ACLs.")
@@ -88,7 +96,8 @@ struct RemoveTenantCommand: AsyncParsableCommand {
     }
 
     private func lockOut(
-        _ entry: TenantEntry, _ identity: Identity, with editor: EnsembleSettingsEditor
+        _ entry: TenantEntry, _ identity: Identity, and held: Identity?,
+        with editor: EnsembleSettingsEditor
     ) async throws {
         let (zk, subtree) = (editor.zk, entry.name.subtree)
         let quota = TreeChange(zk: zk, task: "deleting the quota of \(subtree)") {
@@ -98,7 +107,9 @@ struct RemoveTenantCommand: AsyncParsableCommand {
         try await quota.rehearse()
 
         // The application is blocked first, so that it never runs without its limits.
-        try await editor.change { $0.block(identity.settingText) }
+        try await editor.change { settings in
+            for each in [identity, held].compactMap(\.self) { settings.block(each.settingText) }
+        }
         if deleteData { try await zk.deleteRecursively(subtree) }
         try await quota.commit()
 

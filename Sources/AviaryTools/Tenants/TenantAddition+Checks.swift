@@ -28,6 +28,10 @@ extension TenantAddition {
     func checkConflicts(in settings: EnsembleSettings) throws {
         let present = entry.tenant(in: settings)
         let remove = command.connection.command("tenant remove", "\(name)")
+        if let present, present.identity != identity, command.identity == nil {
+            throw Refusal(
+                description: "another command has just added the tenant \(name); repeat this one")
+        }
         if let present, present.identity != identity {
             throw Refusal(
                 description:
@@ -59,6 +63,23 @@ extension TenantAddition {
                 description: "the grant feed.\(name.key) belongs to \(other); give it another name "
                     + "with aviary config")
         }
+    }
+
+    /// Refuses to serve a subject whose removed certificates may work again.
+    func checkIsCurrent() throws {
+        guard !isNew, let own, own.certificate.isSuperseded(own.subject, despite: blocked) else {
+            return
+        }
+        let commands = ["remove", "add"].map {
+            command.connection.command("tenant \($0)", "\(name)")
+        }
+        throw Refusal(
+            description:
+                "the tenant \(name) has the identity \(identity.settingText), which it had "
+                + "before a removal, so its removed certificates may work again. A restore does that, "
+                + "and so does the tenant add of Aviary 2.0. Nothing was changed. To lock them out, run "
+                + "this, with the tenant's limits, and hand over the new folder: "
+                + commands.joined(separator: " && "))
     }
 
     /// Refuses what a member's `zoo.cfg` would undo, and what would silently override that file.

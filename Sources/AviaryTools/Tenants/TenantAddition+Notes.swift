@@ -7,8 +7,10 @@ import AviaryText
 
 /// The gaps that remain in a tenant's protection, each with the command that closes it.
 extension TenantAddition {
-    func notes(after closing: SubtreeCloser.Counts?) async throws -> [String] {
-        var notes = settingsNotes + (try await aclNotes())
+    func notes(after closing: SubtreeCloser.Counts?, created isCreated: Bool) async throws
+        -> [String]
+    {
+        var notes = settingsNotes + (try await aclNotes(created: isCreated))
 
         if let count = closing?.published, count > 0 {
             notes.append(
@@ -16,12 +18,7 @@ extension TenantAddition {
                     + "list them, run: \(command.connection.command("doctor", "--only open-nodes"))"
             )
         }
-        if let certificate = own?.certificate, !needsCertificate, !holdsCertificate {
-            notes.append(
-                "\(Words.forShell(certificate.folder)) has a certificate with another subject, and is "
-                    + "left as it is; to get one for this identity, move that folder away, and repeat the command"
-            )
-        } else if let certificate = own?.certificate, !needsCertificate, !certificate.isValid {
+        if let certificate = own?.certificate, !needsCertificate, !certificate.isValid {
             notes.append(
                 "its certificate is revoked; for a new one, run: aviary certificates renew "
                     + "\(Words.forShell(certificate.ensemble.path)) clients/\(name)")
@@ -47,7 +44,7 @@ extension TenantAddition {
         return notes
     }
 
-    private func aclNotes() async throws -> [String] {
+    private func aclNotes(created isCreated: Bool) async throws -> [String] {
         var notes: [String] = []
         if try await isChangeableByAll(.root) {
             notes.append(
@@ -79,7 +76,7 @@ extension TenantAddition {
             notes.append(
                 "this identity cannot use \(name.subtree), whose ACL is \(Words.acl(acl.withoutHashes)); "
                     + "to take the subtree away from those who have it now, run: \(close)")
-        case .hidden where isNew:
+        case .hidden where isNew && !isCreated:
             notes.append(
                 "only the superuser can see whether this identity may use \(name.subtree); to check "
                     + "that, repeat the command as the superuser")

@@ -17,7 +17,7 @@ struct TenantAddition {
     /// The ensemble's settings when the command began.
     let stored: EnsembleSettings
     /// The identities that those settings or a member's file block.
-    private let blocked: [Identity]
+    let blocked: [Identity]
 
     var name: TenantName { entry.name }
     var isNew: Bool { entry.tenant(in: stored) == nil }
@@ -58,13 +58,19 @@ struct TenantAddition {
         self.blocked = blocked
         self.identity = identity
         entry = TenantEntry(name: name)
-        own = certificate.flatMap { own in own.firstSubject.namesake(identity).map { (own, $0) } }
+
+        // A folder with a certificate of another name is the operator's, and is left alone.
+        own = certificate.flatMap { own in
+            own.exists && own.held == nil
+                ? nil : own.firstSubject.namesake(identity).map { (own, $0) }
+        }
     }
 
     func run() async throws -> TenantReport {
         let nodes = TreeChange(
             zk: editor.zk, task: "creating \(name.subtree), or setting its quota,", plan: planNodes)
         try checkFiles()
+        try checkIsCurrent()
         if isNew { try EnsembleSettingsEditor.checkSpelling(of: [identity]) }
         var trial = stored
         try edit(&trial)
@@ -98,24 +104,18 @@ struct TenantAddition {
         var report = TenantReport(
             name: name, identity: identity, isNew: isNew,
             connect: try servers() + name.subtree.description,
-            folder: needsCertificate || holdsCertificate ? own?.certificate.folder : nil)
+            folder: own?.certificate.folder)
         if command.close { report.closing = counts }
         if !command.close, counts?.closed ?? 0 > 0 { report.transfer = counts }
-        report.notes = try await notes(after: counts)
+        report.notes = try await notes(after: counts, created: top == .missing)
         return report
     }
 
-    /// Whether the folder has a certificate for the identity, which may be revoked.
-    var holdsCertificate: Bool { own.map { $0.certificate.held == $0.subject } ?? false }
-
-    /// Whether the folder gets a new certificate. A key that still works is never overwritten, and a
-    /// tenant whose key may have leaked gets another only from `certificates renew`.
+    /// Whether the folder gets a new certificate. A tenant whose key may have leaked gets another only
+    /// from `certificates renew`.
     var needsCertificate: Bool {
-        guard let certificate = own?.certificate else { return false }
-        if !certificate.exists { return true }
-        if holdsCertificate { return isNew && !certificate.isValid }
-        return !certificate.isValid
-            || certificate.held.map { blocked.contains($0.identity) } == true
+        guard let (certificate, subject) = own else { return false }
+        return certificate.held == subject ? isNew && !certificate.isValid : true
     }
 
     /// Whether the subtree's ACLs may name an earlier subject of this name.

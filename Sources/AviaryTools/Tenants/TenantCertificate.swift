@@ -35,8 +35,16 @@ struct TenantCertificate {
     func subjectOfNewTenant(despite blocked: [Identity]) -> ClientSubject {
         let former = blocked.compactMap(firstSubject.namesake)
         if former.isEmpty { return held ?? firstSubject }
-        if let held, isValid, !former.contains(held) { return held }
+        if let held, held.unit != nil, isValid, !former.contains(held) { return held }
         return firstSubject.successor()
+    }
+
+    /// Whether a tenant's subject is one that it had before a removal. The ensemble forgets a block
+    /// in a restore, and Aviary 2.0 lifts it. Then the folder, or another block, shows a later subject.
+    func isSuperseded(_ subject: ClientSubject, despite blocked: [Identity]) -> Bool {
+        let former = blocked.compactMap(firstSubject.namesake)
+        if let held, held != subject, !former.contains(held) { return true }
+        return subject == firstSubject && former.contains { $0 != firstSubject }
     }
 
     var folder: String { "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: client))" }

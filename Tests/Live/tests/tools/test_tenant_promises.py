@@ -89,6 +89,23 @@ class Readmission(PromiseCase):
         holders = (old, stale / "clients/app/app.pem", self.orders / "clients/app/app.pem")
         self.assertEqual([False, True, True], [self.reads(each, "/app/a") for each in holders])
 
+    def test_a_removal_that_the_ensemble_has_forgotten_is_refused_until_it_is_repeated(self):
+        self.start(count=1)
+        self.tenant("add", "app")
+        removed, before = [self.keep_certificate("app", 0)], "\n".join(self.settings())
+        self.tenant("remove", "app")
+        later = self.add("app")["identity"]
+        removed.append(self.keep_certificate("app", 1))
+
+        # First as a restore leaves the settings, then as the commands of 2.0.0 do.
+        for blocks in ("", f"blockedIdentities={later}"):
+            bulk.complete(self.connect("admin"), [operations.set_data(SETTINGS, f"{before}\n{blocks}".encode())])
+            self.assert_refused("had before a removal", "add", "app")
+            for command in self.refusal("tenant", "add", "app").split(" && aviary "):
+                self.follow(f": aviary {command}")
+            self.assertEqual([False, False], [self.reads(each, "/") for each in removed])
+            self.assertEqual(OK, self.connect("app").create("/app/n", flags=rawclient.SEQUENCE).error)
+
     def test_a_certificate_from_elsewhere_returns_only_after_its_block_is_lifted(self):
         self.start(count=1)
         words = ("add", "batch", "--identity", "x509:CN=jobs,O=orders")
