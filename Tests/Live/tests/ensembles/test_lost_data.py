@@ -27,6 +27,7 @@ class Outage(SecuredCase):
         self.leader, self.follower, self.behind = self.found()
         self.early = self.leader.write()
         self.assert_all_have(self.early)
+        self.behind.wait_until_logged(self.early)
         self.behind.kill()
         lineage = self.follower.data / "version-2/lineage"
         note = lineage.read_bytes()
