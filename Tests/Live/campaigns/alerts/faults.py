@@ -225,8 +225,7 @@ def full_tree(site):
 
 
 def full_tenant(site):
-    site.write(operations.create("/app"))
-    client = site.client()
+    client = site.client(name="app")
     for number in range(6):
         client.create(f"/app/{number}", flags=rawclient.EPHEMERAL)
     with site.keeping(client):
