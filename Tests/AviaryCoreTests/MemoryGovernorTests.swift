@@ -159,6 +159,16 @@ struct MemoryGovernorTests {
         #expect(harness.review(MemoryUse(process: used)).limits.bufferBytes == limit)
     }
 
+    @Test func `buffers leave room for the floors of sockets, whether those are empty or full`() {
+        var full = SocketUse.Queues(of: nil)
+        full.input = BufferFloor.socketBytes
+        let limits = [0, 4, 10].map { count in
+            let sockets = SocketUse(socketCount: 10, queues: Array(repeating: full, count: count))
+            return harness.review(MemoryUse(process: 500_000, sockets: sockets)).limits.bufferBytes
+        }
+        #expect(Set(limits).count == 1)
+    }
+
     @Test func `a tree grows back into its holes in steps, despite noise`() {
         #expect(treeLimit(MemoryUse(process: 1_400_000, tree: 500_000)) == 500_000)
         #expect(treeLimit(MemoryUse(process: 1_404_000, tree: 400_000)) == 400_000 + 96_000 / 4)

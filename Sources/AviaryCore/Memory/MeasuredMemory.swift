@@ -24,7 +24,9 @@ struct MeasuredMemory: Sendable {
 
     var bufferLimitBytes: Int {
         // Replies in the kernel are charged to the buffers, and must not count twice.
-        let otherBytes = max(0, use.total - use.buffers - use.sockets.replyBytes)
+        // The floors count as full: a crowd takes its leases first, and fills them while it waits.
+        let otherBytes =
+            max(0, use.total - use.buffers - use.sockets.replyBytes) + use.sockets.emptyFloorBytes
 
         // A quarter of the free memory stays free, for the copies that are made while a reply is built.
         let room = min((thresholds.limit - otherBytes) / 4 * 3, thresholds.full - otherBytes)

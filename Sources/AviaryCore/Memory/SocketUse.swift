@@ -24,6 +24,8 @@ package struct SocketUse: Hashable, Sendable {
     /// The output of the core's connections, which counts against the budget for buffers. Stalled output
     /// does not, or other clients could wait for it forever.
     let replyBytes: Int
+    /// What the kernel may still take into the sockets' floors, without asking the server.
+    let emptyFloorBytes: Int
 
     /// - Parameter queues: those that are not empty.
     package init(socketCount: Int = 0, queues: [Queues] = []) {
@@ -32,6 +34,11 @@ package struct SocketUse: Hashable, Sendable {
         replyBytes = queues.reduce(0) {
             $0 + ($1.connection == nil || $1.isStalled ? 0 : $1.output)
         }
+        emptyFloorBytes = max(
+            0,
+            queues.reduce(socketCount * BufferFloor.socketBytes) {
+                $0 - min($1.input, BufferFloor.socketBytes)
+            })
         totalBytes = queuedBytes + socketCount * Self.bytesPerSocket
     }
 }
