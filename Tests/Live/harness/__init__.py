@@ -132,6 +132,12 @@ def reserve_port(port):
     return True
 
 
+def release_ports(ports):
+    for port in ports:
+        fcntl.lockf(port_locks, fcntl.LOCK_UN, 1, port)
+        given_ports.discard(port)
+
+
 def wait_until(condition, seconds=15.0, what='the condition'):
     """The first true value of `condition()`; raises TooLong after `seconds`."""
     began = time.monotonic()

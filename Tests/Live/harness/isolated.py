@@ -1,5 +1,6 @@
 """A base class for tests on loopback servers from `aviary init`."""
 
+import itertools
 import pathlib
 import random
 import re
@@ -23,13 +24,21 @@ SETTINGS = ("preAllocSize=256", "extendedTypesEnabled=true", f"{ensembles.REAPER
             "admin.portUnification=true", "admin.needClientAuth=true")
 
 
+def ports_around(base: int) -> list[int]:
+    return [base + distance + number for distance in PORT_DISTANCES for number in range(MAXIMUM_SERVERS)]
+
+
 def free_base_port() -> int:
     """A value for `init --port`. Changing the ports afterwards would not work for servers that are added later."""
-    while True:
-        base = random.randrange(10_100, 18_000)
-        ports = [base + distance + number for distance in PORT_DISTANCES for number in range(MAXIMUM_SERVERS)]
-        if all(map(harness.reserve_port, ports)):
+    bases = range(10_100, 18_000)
+    for base in random.sample(bases, len(bases)):
+        ports = ports_around(base)
+        reserved = list(itertools.takewhile(harness.reserve_port, ports))
+        if reserved == ports:
             return base
+        # Otherwise each failed attempt would make the next less likely to succeed.
+        harness.release_ports(reserved)
+    raise OSError("no ports are left for an ensemble")
 
 
 def read_tree(client: rawclient.RawClient, top: str) -> dict[str, dict]:
@@ -99,8 +108,10 @@ class IsolatedCase(ToolCase):
     def init(self, *options, count=3):
         """Returns the servers' folders."""
         hosts = [f"127.0.0.{number}" for number in range(1, count + 1)]
+        base = free_base_port()
+        self.addCleanup(harness.release_ports, ports_around(base))
         self.ends(0, "init", "orders", "--servers", ",".join(hosts), "--clients", ",".join(APPLICATIONS),
-                  "--port", free_base_port(), *options)
+                  "--port", base, *options)
         return [self.orders / host for host in hosts]
 
     def start(self, *settings, count=3, options=()):

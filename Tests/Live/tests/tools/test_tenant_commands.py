@@ -12,7 +12,7 @@ import shutil
 import threading
 import time
 
-from harness import applications, bulk, isolated, operations, rawclient, realm, releases, tenants, wait_until
+from harness import applications, bulk, free_port, isolated, operations, rawclient, realm, releases, tenants, wait_until
 from harness.isolated import acls, owned_by
 from harness.operations import LIMIT_REACHED, QUOTA_EXCEEDED
 from harness.rawclient import EPHEMERAL, NO_AUTH, OK
@@ -148,7 +148,7 @@ class Variations(LimitedCase):
         for words in (("admin",), ("zookeeper",), ("a/b",), ("",), ("a", "--bytes", "1X"), ("a", "--watches=-1"),
                       ("a", "--bytes", "9999999999T"), ("a", "--bytes-per-second", "2G"),
                       *(("a", "--identity", text) for text in ("a", "ip:10.0.0.1", "digest:a:hash", "sasl:a;b"))):
-            run = self.run_tool("tenant", "add", *words, "--server", f"127.0.0.1:{isolated.free_base_port()}")
+            run = self.run_tool("tenant", "add", *words, "--server", f"127.0.0.1:{free_port()}")
             self.assertEqual(2, run.returncode)
             self.assertIn("Usage: aviary tenant add", run.stderr)
 
