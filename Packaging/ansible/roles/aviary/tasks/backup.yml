@@ -1,0 +1,40 @@
+---
+- name: Make the backup's folder
+  ansible.builtin.file:
+    path: /etc/aviary/backup
+    state: directory
+    owner: aviary
+    group: aviary
+    mode: "0700"
+
+- name: Copy the backup's certificate
+  ansible.builtin.copy:
+    src: "{{ item }}"
+    dest: /etc/aviary/backup/
+    owner: aviary
+    group: aviary
+    mode: "0600"
+  diff: false
+  loop: "{{ query('fileglob', aviary_backup_folder ~ '/*') | sort }}"
+
+- name: Write backup.env
+  ansible.builtin.copy:
+    content: "{{ aviary_backup_env }}"
+    dest: /etc/aviary/backup.env
+    mode: "0600"
+
+- name: Compare the running backup with the installed program and that file
+  ansible.builtin.shell: |
+    process=/proc/$(systemctl show --property MainPID --value aviary-backup)
+    test "$process/exe" -ef "$(command -v aviary)" || exit 1
+    while read -r line; do grep -qzxF "$line" "$process/environ" || exit 1; done < /etc/aviary/backup.env
+  register: aviary_program
+  check_mode: false
+  changed_when: false
+  failed_when: false
+
+- name: Run the backup
+  ansible.builtin.systemd:
+    name: aviary-backup
+    state: "{{ 'started' if aviary_program.rc == 0 else 'restarted' }}"
+    enabled: true
