@@ -27,7 +27,7 @@ package enum FourLetterWordWhitelist: Sendable, Hashable {
     }
 
     /// The value as written in `zoo.cfg`.
-    var text: String {
+    package var text: String {
         switch self {
         case .all: "*"
         case .words(let words): words.joined(separator: ", ")

@@ -89,6 +89,12 @@ package struct SecurityConfiguration: Sendable, Hashable {
         return nil
     }
 
+    /// Whether some login bypasses all ACLs.
+    package var hasSuperuser: Bool {
+        superDigest != nil || x509SuperUser != nil || saslSuperPassword != nil
+            || !superUsers.isEmpty
+    }
+
     /// A warning if `superDigest` is malformed, so that nobody could log in as the superuser;
     /// otherwise nil.
     var superDigestProblem: String? {

@@ -1,10 +1,28 @@
 import AviaryCore
+import AviaryDigests
+package import Zab
 
 extension ServerConfiguration {
+    /// What a reload has found.
+    package struct Reload: Sendable {
+        /// Whether a key that a running server can change has another value.
+        package let isChanged: Bool
+        /// The other keys that differ, sorted.
+        package let restartKeys: [String]
+    }
+
     /// Takes over the settings that a running server can change.
     ///
-    /// - Returns: the other keys that differ, sorted.
-    package mutating func reload(from new: ServerConfiguration) -> [String] {
+    /// - Parameter members: the list that is in force, which a reconfiguration may have changed.
+    package mutating func reload(
+        from new: ServerConfiguration, members: EnsembleConfiguration? = nil
+    )
+        -> Reload
+    {
+        let differing = Set(origins.values.keys).union(new.origins.values.keys).filter {
+            origins.values[$0] != new.origins.values[$0]
+        }
+
         core.tenants = new.core.tenants
         core.aclInheritance = new.core.aclInheritance
         security.aclInheritText = new.security.aclInheritText
@@ -15,16 +33,25 @@ extension ServerConfiguration {
         origins.entries =
             origins.entries.filter { !Self.isReloadable($0.key) }
             + new.origins.entries.filter { Self.isReloadable($0.key) }
-        // A reconfiguration rewrites the members' keys itself, and has already applied them.
+        for key in differing where Self.isReloadable(key) {
+            origins.values[key] = new.origins.values[key]
+        }
+
+        // A reconfiguration has already applied the members' keys. The server rewrites them itself, or
+        // else an operator has brought them up to date.
         let rewritten = ["dynamicConfigFile", "clientPort", "clientPortAddress", "peerType"]
-        return Set((origins.entries + new.origins.entries).map(\.key)).filter { key in
+        let listsMembersInForce = members != nil && new.ensemble?.members == members?.members
+        let restartKeys = differing.filter { key in
             if case .some(.none) = ConfigurationKey.named(key)?.use { return false }
-            let isRewritten =
+            let isApplied =
                 new.dynamicConfigFile != nil
-                && (EnsembleReader.reads(key) || rewritten.contains(key))
-            return !isRewritten && ConfigurationKey.named(key) != nil
-                && origins[key]?.value != new.origins[key]?.value
-        }.sorted()
+                ? EnsembleReader.reads(key) || rewritten.contains(key)
+                : listsMembersInForce && key.hasPrefix("server.")
+            return !isApplied && !Self.isReloadable(key) && ConfigurationKey.named(key) != nil
+        }
+        return Reload(
+            isChanged: differing.contains(where: Self.isReloadable),
+            restartKeys: restartKeys.sorted())
     }
 
     /// The number of identities in the key `administrators`.

@@ -1,6 +1,11 @@
+import AviaryDigests
+
 /// The effective entry for each key that a configuration was built from.
 package struct SettingOrigins: Sendable {
+    /// Without their secrets, so that they can be shown.
     package var entries: [PropertiesText.Entry] = []
+    /// The values as they were written, only to tell whether one has changed.
+    var values: [String: Secret<String>] = [:]
 
     package subscript(key: String) -> PropertiesText.Entry? { entries.first { $0.key == key } }
 }

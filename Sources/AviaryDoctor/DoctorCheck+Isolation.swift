@@ -6,7 +6,8 @@ package import AviaryWire
 /// a member has those keys.
 extension DoctorCheck {
     static let isolation = [
-        sessionSecrets, ensembleSettings, inheritance, quotaEnforcement, openNodes, fullTenants,
+        sessionSecrets, ensembleSettings, inheritance, quotaEnforcement, openNodes, tenantPrivacy,
+        fullTenants,
     ]
 
     private typealias Found = (Finding.Severity, problem: String, advice: String)
@@ -177,6 +178,19 @@ extension DoctorCheck {
         return .all(found + [(.remark, remark.problem, remark.advice)])
     }
 
+    /// A site may trust its tenants that far, so these never affect the exit status.
+    private static let tenantPrivacy = DoctorCheck("tenant-privacy") { facts in
+        let known = facts.serving.map(\.now).filter { $0.settings != nil }
+        if known.isEmpty { return .lacking("conf") }
+
+        let hasTenants = known.contains { sample in
+            sample.settings?.keys.contains { $0.contains(".tenant.") && $0.hasSuffix(".identity") }
+                == true
+        }
+        guard hasTenants else { return .nothing }
+        return .all(known.privacyGaps.map { (.remark, $0.problem, $0.advice) })
+    }
+
     /// The same share as in the alert.
     private static let nearlyFull = 0.8
 
@@ -236,6 +250,36 @@ extension DoctorCheck {
                 ))
         }
         return .all(found)
+    }
+}
+
+extension [MemberSample] {
+    /// What these members let one tenant learn of another, or do to it, despite ACLs.
+    package var privacyGaps: [(problem: String, advice: String)] {
+        let settings = compactMap(\.settings)
+        var gaps: [(problem: String, advice: String)] = []
+        if settings.contains(where: { $0["sessionSecret.step"] != "require" }) {
+            gaps.append(
+                (
+                    "Without a session secret in force, a client that sees a session's id can take it over.",
+                    "Follow \"Protect the sessions of a running ensemble\" in tenants.md."
+                ))
+        }
+
+        let allowed = settings.flatMap {
+            $0["allowedWords"]?.split(separator: ", ") ?? []
+        }
+        let revealing = ["dump", "wchc", "wchp", "hash"].filter { word in
+            allowed.contains { $0 == word || $0 == "*" }
+        }
+        if !revealing.isEmpty {
+            gaps.append(
+                (
+                    "Every client may send \(revealing.joined(separator: ", ")), and so learn of other tenants' nodes.",
+                    "List only other words in 4lw.commands.whitelist, and restart the members one at a time."
+                ))
+        }
+        return gaps
     }
 }
 

@@ -60,7 +60,8 @@ extension DoctorCheck {
 
     private static let lockedOut = DoctorCheck("locked-out") { facts in
         guard let root = facts.rootAccess else { return .missing(logInRemedy) }
-        guard root.isLocked else { return .nothing }
+        let hasSuperuser = facts.serving.contains { $0.now.settings?["hasSuperuser"] == "true" }
+        guard root.isLocked, !hasSuperuser else { return .nothing }
         return .all([
             (
                 .soon, "Nobody can change the ACL of / any more.",

@@ -224,8 +224,7 @@ package struct MemberFacts: Sendable {
 
 /// A member's answers at one moment, to the four letter words that it allows.
 package struct MemberSample: Sendable {
-    /// The fields of `srvr`, by name.
-    package var server: [String: String] = [:]
+    package var server = ServerSummary()
     /// The values of `mntr`, without the prefix `zk_`.
     package var values: [String: String]?
     /// The settings in `conf`.
@@ -258,7 +257,7 @@ package struct MemberSample: Sendable {
 
     package init() {}
 
-    package var mode: ServerMode? { server["Mode"].flatMap(ServerMode.init) }
+    package var mode: ServerMode? { server.mode }
 
     package var serverID: ServerID? { setting("serverId").map { ServerID(Int64($0)) } }
 
@@ -302,16 +301,8 @@ package struct MemberSample: Sendable {
     /// Whether the server is running without a quorum.
     package var isLeaderless: Bool { isWithoutQuorum || mode == .readOnly }
 
-    package var zxid: Zxid? {
-        guard let text = server["Zxid"], text.hasPrefix("0x") else { return nil }
-        return UInt64(text.dropFirst(2), radix: 16).map { Zxid(Int64(bitPattern: $0)) }
-    }
-
-    /// The version number, such as 3.9.5, and whether the server is Aviary.
-    package var version: (number: String, isAviary: Bool)? {
-        guard let text = server["Zookeeper version"] else { return nil }
-        return (String(text.prefix { $0 != "-" && $0 != "," }), text.contains("aviary"))
-    }
+    package var zxid: Zxid? { server.zxid }
+    package var version: (number: String, isAviary: Bool)? { server.version }
 
     func hasAnswer(to word: String) -> Bool {
         switch word {

@@ -1,3 +1,4 @@
+import AviaryText
 import Zab
 
 extension MemberSample {
@@ -13,15 +14,15 @@ extension MemberSample {
     package mutating func take(_ answer: String, to word: String) {
         if Self.isRefusal(answer) { return }
         let lines = answer.split(whereSeparator: \.isNewline)
-        if answer.contains("not currently serving") {
+        if ServerSummary.deniesService(answer) {
             isWithoutQuorum = true
             failedWords.append(word)
             // An Aviary server that is not serving because of its disk adds a `Log` line.
-            if word == "srvr" { server["Log"] = Self.fields(lines, ": ")["Log"] }
+            if word == "srvr" { server["Log"] = ServerSummary(answer)["Log"] }
             return
         }
         switch word {
-        case "srvr": server = Self.fields(lines, ": ")
+        case "srvr": server = ServerSummary(answer)
         case "mntr":
             values = Dictionary(
                 Self.fields(lines, "\t").map { (String($0.key.dropFirst("zk_".count)), $0.value) },

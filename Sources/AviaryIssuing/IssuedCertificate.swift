@@ -1,5 +1,6 @@
 package import AviaryTLS
 import AviaryWire
+import FoundationEssentials
 import SwiftASN1
 import X509
 
@@ -34,6 +35,11 @@ package struct IssuedCertificate: Sendable, Hashable {
     /// Whether this certificate appears in a file of revocation lists. Signatures are not checked.
     package func isListed(in path: String) throws(TLSFileError) -> Bool {
         try RevocationList(path, issuers: []).hasEntry(serial: serialNumber, issuer: facts.issuer)
+    }
+
+    /// When one of our CAs issued it, in whole seconds since 1970.
+    package var issuedAtSeconds: Int64 {
+        Int64(certificate.notValidBefore.timeIntervalSince1970 + CertificateAuthority.leeway)
     }
 
     /// The serial number in hexadecimal.

@@ -29,7 +29,8 @@ struct Reloader: Sendable {
             let warnings = fileWarnings + secrets.warnings
             for warning in warnings { logger.log(warning) }
             applyLogLevel(of: configuration)
-            let ignored = Set(await server.reload(configuration) + secrets.changedKeys).sorted()
+            let result = await server.reload(configuration)
+            let ignored = Set(result.restartKeys + secrets.changedKeys).sorted()
             logger.notice(
                 "\(cause): reloaded the tenants, the feed's grants and the log level, as well as administrators, admin.nodeAccess, acl.inherit, enforceQuota and blockedIdentities",
                 metadata: [
@@ -43,6 +44,7 @@ struct Reloader: Sendable {
                     metadata: ["keys": "\(ignored.joined(separator: ","))"])
             }
             var reply = WordReply()
+            reply.isChanged = result.isChanged
             reply.restartKeys = ignored
             reply.warnings = warnings.filter { !$0.isNote }.map { "\($0.key) \($0.message)" }
             return reply

@@ -13,15 +13,16 @@ extension Server {
     }
 
     /// Applies the `LiveSettings` of a configuration that was read again. Calls must not overlap.
-    ///
-    /// - Returns: the changed keys that take effect only after a restart.
-    package func reload(_ configuration: ServerConfiguration) async -> [String] {
-        let restartKeys = monitor.reloadedSettings.withLock { $0.reload(from: configuration) }
+    package func reload(_ configuration: ServerConfiguration) async -> ServerConfiguration.Reload {
+        let members = monitor.read { $0.ensemble }
+        let result = monitor.reloadedSettings.withLock {
+            $0.reload(from: configuration, members: members)
+        }
         monitor.adoptCurrentSettings()
         while monitor.read({ $0.isRecountingWatches }), !driver.isStopped {
             try? await Task.sleep(for: .milliseconds(1))
         }
-        return restartKeys
+        return result
     }
 
     /// Reads the session secrets again, and returns the keys whose secrets differ from those in use.

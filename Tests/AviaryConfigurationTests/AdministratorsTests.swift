@@ -45,7 +45,7 @@ struct AdministratorsTests {
         let line = "admin.nodeaccess=closed"
         #expect("\(try warnings(line))".contains("admin.nodeAccess may be meant"))
         var running = try configuration("")
-        #expect(running.reload(from: try configuration(line)).isEmpty)
+        #expect(running.reload(from: try configuration(line)).restartKeys.isEmpty)
     }
 
     @Test(arguments: [

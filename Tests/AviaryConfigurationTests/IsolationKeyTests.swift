@@ -56,7 +56,10 @@ struct IsolationKeyTests {
             "acl.inherit=/b", "sessionSecret.file=/t", "sessionSecret.step=issue"
         ).configuration
 
-        #expect(running.reload(from: edited) == ["sessionSecret.file", "sessionSecret.step"])
+        #expect(
+            running.reload(from: edited).restartKeys == [
+                "sessionSecret.file", "sessionSecret.step",
+            ])
         #expect(running == expected)
     }
 

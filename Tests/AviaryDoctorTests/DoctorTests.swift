@@ -1,4 +1,5 @@
 import AviaryCore
+import AviaryText
 import AviaryWire
 import TestSupport
 import Testing
@@ -14,11 +15,14 @@ struct DoctorTests {
         var facts = EnsembleFacts(
             members: modes.enumerated().map { index, mode in
                 var look = MemberSample()
-                look.server = [
-                    "Mode": mode, "Zxid": "0x500000100", "Connections": "3", "Node count": "5",
-                    "Zookeeper version":
-                        "3.9.5-293c895a8d966a3ecb92872be4a1daf87d725da2, built on x",
-                ]
+                look.server = ServerSummary(
+                    """
+                    Zookeeper version: 3.9.5-293c895a8d966a3ecb92872be4a1daf87d725da2, built on x
+                    Connections: 3
+                    Zxid: 0x500000100
+                    Mode: \(mode)
+                    Node count: 5
+                    """)
                 look.values = [
                     "avg_fsynctime": "2.0", "cnt_fsynctime": "500", "sum_fsynctime": "1000",
                     "max_fsynctime": "12", "max_client_response_size": "900", "watch_count": "10",

@@ -258,6 +258,21 @@ struct IsolationCheckTests {
         }
     }
 
+    @Test func `what lets tenants see each other is a remark, and only where there are tenants`() {
+        func gaps(_ step: String?, _ words: String, tenants: Bool = true) -> [Finding] {
+            var settings = ["allowedWords": words]
+            settings["sessionSecret.step"] = step
+            if tenants { settings["ensembleSettings.node.tenant.app.identity"] = "sasl:app" }
+            return Self.findings("tenant-privacy", [settings, settings, settings])
+        }
+
+        #expect(gaps("require", "srvr, mntr, conf").isEmpty)
+        #expect(gaps(nil, "*", tenants: false).isEmpty)
+        #expect(gaps(nil, "*").map(\.severity) == [.remark, .remark])
+        #expect(gaps("issue", "srvr").map { $0.problem.contains("session secret") } == [true])
+        #expect(gaps("require", "conf, wchp").map { $0.problem.contains("wchp,") } == [true])
+    }
+
     @Test func `a login that may not list open nodes is told so, and nothing is skipped`() {
         let found = Self.findings("open-nodes", [["acl.inherit": "/"]])
         #expect(found.map(\.severity) == [.remark])

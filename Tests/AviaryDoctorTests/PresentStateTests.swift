@@ -92,4 +92,15 @@ struct PresentStateTests {
         #expect(
             diagnosis([:]).skipped.flatMap(\.checks) == ["open-root", "open-to-all", "locked-out"])
     }
+
+    @Test(arguments: [false, true])
+    func `a locked root is a finding only without a superuser`(hasSuperuser: Bool) {
+        var facts = DoctorTests.healthy
+        facts.rootACL = nil
+        facts.members[2].now.values?.merge(["root_open": "0", "root_locked": "1"]) { $1 }
+        facts.members[0].now.settings?["hasSuperuser"] = "\(hasSuperuser)"
+
+        let checks = DoctorCheck.all.filter { $0.name == "locked-out" }
+        #expect(Diagnosis(facts, checks).findings.isEmpty == hasSuperuser)
+    }
 }

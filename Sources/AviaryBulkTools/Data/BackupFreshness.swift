@@ -57,7 +57,7 @@ struct BackupFreshness {
         else {
             // Its files are all that there is, unless some have just been deleted.
             let answer = isRunning && !kind.isMember ? await status(of: configuration) : nil
-            return (.inSync, answer.map(zxid(in:)).flatMap { $0.beginsEpoch ? nil : $0 } ?? .none)
+            return (.inSync, answer?.zxid.flatMap { $0.beginsEpoch ? nil : $0 } ?? .none)
         }
 
         guard let answer = await status(of: configuration) else {
@@ -65,28 +65,24 @@ struct BackupFreshness {
             let isStopped = !isRunning && (kind == .member || configuration.plainHost != nil)
             return (isStopped || isRecovering ? .outOfSync : .unknown, .none)
         }
-        guard answer.contains(/Mode: (leader|follower|observer)/) else {
+        guard answer.mode == .leader || answer.mode?.isLearner == true else {
             return (.outOfSync, .none)
         }
         guard kind == .member else { return (.inSync, .none) }
-        return (.inSync, try awaitLog(upTo: zxid(in: answer), in: files.directory))
+        return (.inSync, try awaitLog(upTo: answer.zxid ?? .zero, in: files.directory))
     }
 
     /// The server's answer to `srvr`; nil if it gives none, or has no plaintext port.
-    private static func status(of configuration: ServerConfiguration) async -> String? {
+    private static func status(of configuration: ServerConfiguration) async -> ServerSummary? {
         guard let host = configuration.plainHost else { return nil }
 
         // The command may run in another container, where the member is not on localhost.
         let own = configuration.ensemble?.member(configuration.core.server)?.addresses ?? []
         for name in [host.name] + own.map(\.host) {
             let answer = await FourLetterProbe(host: name, port: host.port).ask("srvr")
-            if answer?.isEmpty == false { return answer }
+            if let answer, !answer.isEmpty { return ServerSummary(answer) }
         }
         return nil
-    }
-
-    private static func zxid(in status: String) -> Zxid {
-        Zxid(status.firstMatch(of: /Zxid: 0x(\w+)/).flatMap { Int64($0.1, radix: 16) } ?? 0)
     }
 
     private static let maximumLogLag = Duration.seconds(3)

@@ -116,16 +116,16 @@ struct IDArgument: ExpressibleByArgument {
     var session: SessionID { SessionID(value) }
 }
 
-struct TimeArgument: ExpressibleByArgument {
-    static let help = "as in 2026-11-21T04:46:12Z, or seconds since 1970"
+package struct TimeArgument: ExpressibleByArgument {
+    package static let help = "as in 2026-11-21T04:46:12Z, or seconds since 1970"
 
     let time: Timestamp
     /// The machine's UTC offset in minutes, if a time without a zone was read as UTC; otherwise 0.
     private let ignoredMinutes: Int64
 
-    var milliseconds: Int64 { time.milliseconds }
+    package var milliseconds: Int64 { time.milliseconds }
 
-    init?(argument: String) {
+    package init?(argument: String) {
         guard let (time, zone) = Timestamp.parse(argument) else { return nil }
         var ignored: Int64 = 0
         switch zone {
@@ -144,7 +144,7 @@ struct TimeArgument: ExpressibleByArgument {
     }
 
     /// Warns on standard error that a time without a zone was read as UTC, if local time differs.
-    func mentionZone(_ option: String) {
+    package func mentionZone(_ option: String) {
         if ignoredMinutes == 0 { return }
         let minutes = abs(ignoredMinutes)
         let digits = [minutes / 60, minutes % 60].map { $0.digits(2) }

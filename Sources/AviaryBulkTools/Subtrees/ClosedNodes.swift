@@ -41,7 +41,7 @@ struct ClosedNodes {
         else { return nil }
         let probe = FourLetterProbe(host: host.name, port: host.port, over: words.transport)
         guard let status = await probe.ask("srvr"), !status.isEmpty else { return nil }
-        guard status.contains("-aviary") else { return ACLInheritance() }
+        guard ServerSummary(status).version?.isAviary == true else { return ACLInheritance() }
 
         // A whitelist admits anybody to `conf`, and `diag` admits administrators.
         var text = await probe.ask("conf") ?? ""

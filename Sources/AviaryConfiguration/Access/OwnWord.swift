@@ -43,6 +43,8 @@ package struct WordReply: Codable, Sendable {
     /// Whether the error is about the caller's login.
     package var isDenied: Bool?
     package var connectionsShed: Int?
+    /// Whether a reload has applied a new value. Servers before 2.1 do not say.
+    package var isChanged: Bool?
     /// The changed keys that a reload cannot apply.
     package var restartKeys: [String]?
     package var warnings: [String]?

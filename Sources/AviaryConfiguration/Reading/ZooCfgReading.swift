@@ -1,4 +1,5 @@
 import AviaryCore
+import AviaryDigests
 import AviarySystem
 import AviaryWire
 import Zab
@@ -49,8 +50,12 @@ struct ZooCfgReading {
             }
             lines[entry.key] = entry.line
         }
+        let effective = others.filter { last[$0.key] == $0 }
         configuration.origins = SettingOrigins(
-            entries: others.filter { last[$0.key] == $0 }.map(\.withoutSecret) + memberEntries)
+            entries: effective.map(\.withoutSecret) + memberEntries,
+            values: Dictionary((effective + memberEntries).map { ($0.key, Secret($0.value)) }) {
+                $1
+            })
         for entry in others where last[entry.key] == entry {
             let count = warnings.count
             try take(entry)

@@ -40,7 +40,9 @@ extension AccessRefusal {
 
         // A grant gives the least access, so it comes first.
         if row.callers == .grantees {
-            text += "A grant is feed.NAME.identity=\(own) with feed.NAME.path, in zoo.cfg. "
+            text +=
+                "A tenant gets one with aviary tenant add NAME --feed. Any other grant is "
+                + "feed.NAME.identity=\(own) with feed.NAME.path, in aviary config set or in zoo.cfg. "
             if !missing.isEmpty { text += "One to ip or world also needs a login by \(schemes). " }
             text += "Only for access to everything, set administrators=\(own) instead."
             if let distrust = caller.distrust { text += " \(distrust)" }

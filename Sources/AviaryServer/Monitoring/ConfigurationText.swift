@@ -83,6 +83,9 @@ package struct ConfigurationText: Sendable {
         let schemes = configuration.security.requiredSchemes.map { "\($0)" }.joined(separator: ",")
         let lines = [
             "enforceQuota=\(live.enforceQuota)\n",
+            "hasSuperuser=\(configuration.security.hasSuperuser)\n",
+            // Scripts take an answer that contains "whitelist" for a refusal.
+            "allowedWords=\(configuration.answeredWords.text)\n",
             configuration.core.skipACL ? "skipACL=yes\n" : "",
             schemes.isEmpty ? "" : "enforce.auth.schemes=\(schemes)\n",
             inherited.isEmpty ? "" : "acl.inherit=\(inherited)\n", secrets?.text ?? "",

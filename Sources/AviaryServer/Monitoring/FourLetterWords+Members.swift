@@ -1,6 +1,7 @@
 import AviaryConfiguration
 import AviaryCore
 import AviaryLoad
+import AviaryText
 import AviaryWire
 import NIOCore
 
@@ -88,10 +89,8 @@ extension MemberStatus {
         case .unreachable, .timedOut: return .down
         case .rejected: return .unknown
         case .answers(let answers):
-            let prefix = "Mode: "
-            let line = answers["srvr"]?.split(separator: "\n").first { $0.hasPrefix(prefix) }
-            return line.flatMap { MemberReport.State(rawValue: String($0.dropFirst(prefix.count))) }
-                ?? .looking
+            let mode = answers["srvr"].flatMap { ServerSummary($0).mode }
+            return mode.flatMap { MemberReport.State(rawValue: $0.rawValue) } ?? .looking
         }
     }
 }

@@ -1,7 +1,10 @@
 import AviaryCommandLine
 import AviaryConfiguration
 import AviaryCore
+import AviaryIssuing
+import AviaryTLS
 import AviaryText
+import AviaryWire
 import Zab
 
 /// Adds servers and clients to a directory that `aviary init` has made. Existing folders stay as they are.
@@ -18,10 +21,19 @@ struct EnsembleGrowth {
 
     /// - Parameter hosts: the value of `--servers`.
     func add(servers hosts: String?, clients: [String]) throws -> InitReport {
+        let names = try hosts.map { try ServerNames($0, after: present.map(\.server)) }
+        try checkAddresses(of: names?.repeated ?? [])
+
+        // An interrupted command may have written a folder, or revoked one, and not yet the list.
+        let isMended = try ensemble.updateConnectString(
+            readmitted: names?.repeated.map(\.folder) ?? [])
         var report = InitReport(
             kind: .moreClients, ensemble: ensemble, connect: try ensemble.connectString())
         report.access = ClientAccess(of: present)
-        if let hosts { try addServers(hosts, to: &report) }
+        report.isMended = isMended
+        report.notes = names?.notes ?? []
+        if let names, !names.servers.isEmpty { try addServers(names, to: &report) }
+
         let known = ensemble.clients
         for client in clients.withoutRepetitions {
             guard !known.contains(client) else {
@@ -56,15 +68,23 @@ struct EnsembleGrowth {
             + "aviary tenant add instead"
     }
 
-    private func addServers(_ hosts: String, to report: inout InitReport) throws {
-        let names = try ServerNames(hosts, after: present.map(\.server))
-        guard !names.servers.isEmpty else {
+    /// Refuses an address that a server's certificate lacks, since the folder stays as it is.
+    private func checkAddresses(of repeated: [(folder: String, otherNames: [String])]) throws {
+        for (folder, names) in repeated {
+            let hosts = try ensemble.certificateFiles.first { $0.holder == folder }?.certificate()
+                .facts.hosts
+            let known = (hosts ?? []).map(HostText.canonical)
+            guard let missing = names.first(where: { !known.contains(HostText.canonical($0)) })
+            else {
+                continue
+            }
             throw UsageError(
-                "\(ensemble.path) has these servers already, and is not changed; to add a server on the "
-                    + "same host, name that host once for each server that it has, and once more; for new "
-                    + "certificates run: "
-                    + "aviary certificates renew \(Words.forShell(ensemble.path)) NAME")
+                "the certificates of \(folder) do not name \(missing), and nothing was changed. Leave "
+                    + "that address out, or replace the server with one of another name")
         }
+    }
+
+    private func addServers(_ names: ServerNames, to report: inout InitReport) throws {
         guard let model = active.first, model.isMember else {
             throw UsageError(
                 "\(ensemble.path) has no member of an ensemble to join, so no server was added; "
@@ -85,7 +105,6 @@ struct EnsembleGrowth {
         report.kind = model.configuration == nil ? .moreCertificates : .moreServers
         report.servers = names.servers
         report.layout = model.layout
-        report.notes += names.notes
         report.missingSettings = Self.membershipSettings.filter { key, value in
             model.configuration != nil
                 && active.contains { $0.settings[key]?.lowercased() != value }

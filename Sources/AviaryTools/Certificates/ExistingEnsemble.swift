@@ -25,6 +25,20 @@ struct ExistingEnsemble {
             names = ServerNames(members.map { ($0.id.rawValue, $0.addresses.map(\.host)) })
         }
     }
+
+    /// Refuses servers that have TLS already. New CAs in place of theirs would lock every client out.
+    func checkHasNoKeyStore() throws(UsageError) {
+        for side in EnsembleCA.Side.allCases {
+            guard let entry = configuration.origins[side.keyPrefix + "keyStore.location"],
+                !entry.value.isEmpty
+            else { continue }
+            throw UsageError(
+                "the servers have certificates already, in \(entry.key)=\(entry.value), and those of new "
+                    + "CAs would lock their clients out. Nothing was written. If you have lost the "
+                    + "directory from aviary init, see \"The directory of init is lost\" in security.md"
+            )
+        }
+    }
 }
 
 /// Reads a `zoo.cfg` that may belong to another machine.

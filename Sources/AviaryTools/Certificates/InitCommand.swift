@@ -13,7 +13,8 @@ package struct InitCommand: AsyncParsableCommand {
         discussion: """
             Writes a directory with a folder for each server and each client, each with all that it \
             needs, and says what to copy where. Nothing that is there is overwritten, nothing is \
-            started, and no other program is needed.
+            started, and no other program is needed. Repeating the command adds only the servers and \
+            clients that are missing.
 
             Examples:
               aviary init trial
@@ -106,7 +107,7 @@ package struct InitCommand: AsyncParsableCommand {
     @Flag(help: "Do not ask the servers whether this copy of the directory is current.")
     var offline = false
 
-    @Flag(help: "One JSON object for scripts.")
+    @Flag(help: "One JSON object for scripts. Its field changed says whether anything was written.")
     var json = false
 
     /// The valid base ports. A server's ports range from 100 below the base to 1,607 above it. The
@@ -165,7 +166,7 @@ package struct InitCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        if SecuredEnsemble.exists(at: directory), servers != nil || !clientNames.isEmpty {
+        if SecuredEnsemble.exists(at: directory) {
             try await SecuredEnsemble.consultServers(of: directory, isOffline: offline)
         }
         try SecuredEnsemble.runCommand { output in
@@ -241,6 +242,8 @@ package struct InitCommand: AsyncParsableCommand {
     private func secure(
         _ existing: ExistingEnsemble, of ensemble: SecuredEnsemble
     ) throws -> InitReport {
+        try existing.checkHasNoKeyStore()
+
         let servers = existing.names.servers
         var report = InitReport(kind: .existing, ensemble: ensemble, connect: servers.connectString)
         report.servers = servers
@@ -257,18 +260,40 @@ package struct InitCommand: AsyncParsableCommand {
     }
 
     private func grow() throws -> InitReport {
-        let movesServers = servers != nil && (at != nil || port != SecuredServer.firstSecurePort)
-        if clientNames.isEmpty && servers == nil || existing != nil || movesServers
-            || !optionsOfNewServers.isEmpty
-        {
-            throw UsageError(
-                "\(directory) is there already, and is not changed; servers and clients can be added, "
-                    + "with the settings of the others: aviary init \(Words.forShell(directory)) "
-                    + "--servers HOST --clients NAME")
+        try SecuredEnsemble.locked(directory) { ensemble in
+            if let option = try contradictedOption(in: ensemble) {
+                throw UsageError(
+                    "\(directory) is there already with another \(option), and is not changed; servers "
+                        + "and clients can be added, with the settings of the others: aviary init "
+                        + "\(Words.forShell(directory)) --servers HOST --clients NAME")
+            }
+            return try EnsembleGrowth(ensemble).add(servers: servers, clients: clientNames)
         }
-        return try SecuredEnsemble.locked(directory) {
-            try EnsembleGrowth($0).add(servers: servers, clients: clientNames)
+    }
+
+    /// The first given option that an existing directory was not made with.
+    private func contradictedOption(in ensemble: SecuredEnsemble) throws -> String? {
+        let folders = try ensemble.servers()
+        guard let model = folders.first(where: { !$0.isRevoked }) ?? folders.first else {
+            return nil
         }
+        let settings = model.settings
+
+        let listed = try existing.map { try ExistingEnsemble($0).names.servers.map(\.host) }
+        let hosts = folders.map(\.server.host)
+        let metricsPorts = folders.compactMap { $0.settings["metricsProvider.httpPort"] }
+        let agreements: KeyValuePairs<String, Bool?> = [
+            "--for": listed.map { model.configuration == nil && $0.allSatisfy(hosts.contains) },
+            "--port": port == SecuredServer.firstSecurePort
+                || port == folders.map(\.server.securePort).min(),
+            "--at": at.map { ServerLayout(at: $0).place == model.layout.place },
+            "--data-dir": dataDir.map { $0 == settings["dataDir"] },
+            "--log-dir": logDir.map { $0 == settings["dataLogDir"] },
+            "--metrics-port": metricsPort.map { metricsPorts.contains("\($0)") },
+            "--isolated": isolated.map { $0 == (settings[SessionSecretKeys.fileKey] != nil) },
+            "--closed-root": !closedRoot || ClientAccess(of: folders).isRootClosed,
+        ]
+        return agreements.first { $0.value == false }?.key
     }
 }
 

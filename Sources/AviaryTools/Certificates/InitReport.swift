@@ -28,6 +28,10 @@ struct InitReport {
     /// Lines that the existing members need before a server can join.
     var missingSettings: [String] = []
 
+    /// Whether the connect string was brought up to date with the folders.
+    var isMended = false
+
+    private var isChanged: Bool { isMended || !servers.isEmpty || !clients.isEmpty }
     private var root: String { Words.forShell(ensemble.path) }
 
     var json: JSONObject {
@@ -47,7 +51,7 @@ struct InitReport {
         return [
             "directory": ensemble.path, "kind": kind.rawValue, "connect": connect,
             "servers": servers, "clients": clients, "notes": notes,
-            "missingSettings": missingSettings,
+            "missingSettings": missingSettings, "changed": isChanged,
         ]
     }
 
@@ -68,11 +72,21 @@ struct InitReport {
         case .new, .existing: printNew(output)
         case .moreServers: printJoining(output)
         case .moreCertificates: printCopies("Copy to each new server its files", output)
-        case .moreClients: break
+        case .moreClients: if clients.isEmpty { printNothingNew(output) }
         }
         if kind == .new || kind == .existing { return }
         printClients(output)
         printSubtrees(output)
+    }
+
+    private func printNothingNew(_ output: Output) {
+        output.line(
+            isMended
+                ? "Clients connect to \(connect) now."
+                : "\(root) is there already, and is not changed.")
+        output.line(
+            "To add a server on the host of another, name that host once more. For new certificates, see "
+                + "aviary certificates renew.")
     }
 
     private func printSubtrees(_ output: Output) {
@@ -118,8 +132,11 @@ struct InitReport {
         if kind == .new { printPages(output) }
         printClients(output)
         output.line("")
-        output.line(output.bold("Keep \(root)/authority off the servers, and back it up"))
-        output.line("  Anyone with the CAs' keys can act as any client or server. You need them to")
+        output.line(
+            output.bold("Back up all of \(root), and keep \(root)/authority off the servers"))
+        output.line(
+            "  Anyone with the CAs' keys can act as any client or server. You need the directory to"
+        )
         output.line("  add an application        \(tenantCommand("NAME"))")
         output.line("  add a server or client    aviary init \(root) --servers HOST --clients NAME")
         output.line("  renew or revoke           aviary certificates --help")
@@ -206,6 +223,7 @@ struct InitReport {
                 output.line("    connect string: \(connect)\(chroot)")
             }
         }
-        output.line("  The README.md in each folder has the lines for Java, Python, C and Go.")
+        output.line(
+            "  The README.md in each folder has the lines for Java, Python, Swift, C and Go.")
     }
 }

@@ -14,6 +14,9 @@ struct ListCertificatesCommand: AsyncParsableCommand {
             with its CA. Each server is asked whether it has loaded the certificate, trust store \
             and revocation list of its folder. Clients cannot be asked.
 
+            --json also has members: the folder, id, line and connect string of each, and whether it is \
+            revoked.
+
             Examples:
               aviary certificates list orders
               aviary certificates list orders --offline --json
@@ -45,11 +48,12 @@ struct ListCertificatesCommand: AsyncParsableCommand {
 
     func run() async throws {
         let ensemble = try SecuredEnsemble.open(directory)
+        try ensemble.requireServers()
         let deployment = try await ensemble.deployment(isOffline: offline)
         try SecuredEnsemble.runCommand { output in
             let rows = try ensemble.certificateFiles.flatMap { try self.rows(of: $0, ensemble) }
             let servers = try deployment.reports.map { try row(of: $0, $1, ensemble) }
-            if json { return output.json(json(of: rows, servers)) }
+            if json { return output.json(json(of: rows, servers, try ensemble.servers())) }
             let width = rows.map(\.file.count).max() ?? 0
             output.line(output.bold("\("file".padded(to: width))  state     expires     serial"))
             for row in rows {
@@ -97,7 +101,9 @@ struct ListCertificatesCommand: AsyncParsableCommand {
         return ServerRow(name: server, pending: pending, text: text)
     }
 
-    private func json(of rows: [Row], _ servers: [ServerRow]) -> JSONObject {
+    private func json(of rows: [Row], _ servers: [ServerRow], _ folders: [ServerFolder])
+        -> JSONObject
+    {
         let certificates: [JSONObject] = rows.map {
             [
                 "file": $0.file, "subject": $0.certificate.facts.name,
@@ -108,6 +114,13 @@ struct ListCertificatesCommand: AsyncParsableCommand {
         let servers: [JSONObject] = servers.map {
             ["name": $0.name, "pending": $0.pending, "problem": $0.pending == nil ? $0.text : nil]
         }
-        return ["certificates": certificates, "servers": servers]
+        let members: [JSONObject] = folders.filter { $0.isMember && $0.configuration != nil }.map {
+            [
+                "folder": $0.server.folder, "id": $0.server.id, "revoked": $0.isRevoked,
+                "line": String($0.line.trimmingPrefix("server.")),
+                "connect": [$0.server].connectString,
+            ]
+        }
+        return ["certificates": certificates, "servers": servers, "members": members]
     }
 }

@@ -1,6 +1,8 @@
 import ArgumentParser
+import AviaryBulkTools
 import AviaryCommandLine
 import AviaryIssuing
+import AviarySystem
 import AviaryTLS
 
 struct RenewCommand: AsyncParsableCommand {
@@ -34,6 +36,12 @@ struct RenewCommand: AsyncParsableCommand {
     @Flag(help: "Renew every certificate that is not revoked.")
     var all = false
 
+    @Option(
+        help: ArgumentHelp(
+            "Also renew those that were issued before this time, \(TimeArgument.help). Unlike --all, "
+                + "a repeated command renews nothing again.", valueName: "time"))
+    var issuedBefore: TimeArgument?
+
     @Flag(help: "Do not ask the servers whether this copy of the directory is current.")
     var offline = false
 
@@ -44,9 +52,18 @@ struct RenewCommand: AsyncParsableCommand {
 
     func validate() throws {
         if all && !names.isEmpty { throw ValidationError("Pass either names or --all.") }
+        guard let issuedBefore else { return }
+        if all || !names.isEmpty {
+            throw ValidationError("--issued-before takes neither names nor --all.")
+        }
+        if issuedBefore.milliseconds > Clock.wallMilliseconds {
+            throw ValidationError(
+                "--issued-before is in the future, so every run would renew again.")
+        }
     }
 
     func run() async throws {
+        issuedBefore?.mentionZone("--issued-before")
         try await SecuredEnsemble.consultServers(of: directory, isOffline: offline)
         try SecuredEnsemble.change(at: directory) { ensemble, output in
             let candidates =
@@ -56,13 +73,17 @@ struct RenewCommand: AsyncParsableCommand {
             try ensemble.checkNoneIsLost(beside: candidates)
 
             let known = try candidates.map { (file: $0, facts: try $0.certificate().facts) }
-            let due = known.filter { all || !names.isEmpty || $0.facts.daysLeft < Self.soonDays }
+            let due = try known.filter { try isDue($0.file.certificate()) }
             let revoked = due.map(\.file).filter { !$0.isActive }.map(\.holder).withoutRepetitions
             try ensemble.renew(due.map(\.file))
             if !revoked.isEmpty { try ensemble.updateConnectString(readmitted: revoked) }
             let paths = due.map(\.file.path)
             let days = try due.map { try $0.file.certificate().facts.lastDay }
-            if json { return output.json(["renewed": paths, "lastDay": days.first]) }
+            if json {
+                return output.json([
+                    "renewed": paths, "lastDay": days.first, "changed": !paths.isEmpty,
+                ])
+            }
             if due.isEmpty {
                 let first = known.min { $0.facts.daysLeft < $1.facts.daysLeft }
                 let next = first.map { "; the first is \($0.file.path), on \($0.facts.lastDay)" }
@@ -82,5 +103,10 @@ struct RenewCommand: AsyncParsableCommand {
                 output.line("Apache's members need sslQuorumReloadCertFiles=true, or a restart.")
             }
         }
+    }
+
+    private func isDue(_ certificate: IssuedCertificate) -> Bool {
+        let isOld = issuedBefore.map { certificate.issuedAtSeconds < $0.milliseconds / 1000 }
+        return all || !names.isEmpty || isOld == true || certificate.facts.daysLeft < Self.soonDays
     }
 }

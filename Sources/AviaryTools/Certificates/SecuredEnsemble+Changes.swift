@@ -73,10 +73,20 @@ extension SecuredEnsemble {
         async throws -> Deployment
     {
         let ensemble = try open(directory)
+        try ensemble.requireServers()
         let deployment = try await ensemble.checkedDeployment(isOffline: isOffline)
         // A rotation has stricter checks of its own.
         if !isRotating { warn(of: deployment.differences(from: ensemble), in: directory) }
         return deployment
+    }
+
+    /// Refuses a directory that has only its CAs. The folders are the only record of what those have
+    /// issued, so a command would report success without having renewed or revoked anything.
+    func requireServers() throws {
+        if certificateFiles.contains(where: { !isClient($0) }) { return }
+        throw ToolExit.unusable(
+            "\(path) has no server's folder; restore the whole directory, or follow \"The directory of "
+                + "init is lost\" in security.md")
     }
 
     /// Refuses a directory that is known to be outdated, and warns of the servers that cannot tell.
@@ -118,11 +128,16 @@ extension SecuredEnsemble {
     func revoke(_ certificates: [IssuedCertificate]) throws -> [String] {
         let concerned = authorities.filter { certificates.contains(where: $0.hasIssued) }
         for authority in concerned { try authority.revoke(certificates) }
+        let lists = try concerned.flatMap { try publishRevocations($0.side) }
+
+        // A folder counts as revoked only once the others have the lists, so a repeated command finishes.
+        var unneeded: [String] = []
         for file in certificateFiles where file.isActive {
             guard certificates.contains(try file.certificate()) else { continue }
             try FileText.rename(file.path, to: file.revokedPath)
+            unneeded.append("\(path)/\(file.holder)/\(file.side.revocationFile)")
         }
-        return try concerned.flatMap { try publishRevocations($0.side) }
+        return lists.filter { !unneeded.contains($0) }
     }
 
     /// Writes the trust stores and revocation lists of the clients' or members' CA into all

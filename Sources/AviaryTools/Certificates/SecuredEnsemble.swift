@@ -147,19 +147,30 @@ struct SecuredEnsemble {
     /// Removes revoked servers from the connect string. Otherwise `aviary doctor` would keep
     /// reporting them as down.
     ///
-    /// - Parameter readmitted: the folders of servers that were revoked, and have been renewed.
-    func updateConnectString(readmitted: [String] = []) throws {
-        let old = try connectString().split(separator: ",").map(String.init)
+    /// - Parameter readmitted: the folders of servers that belong in it, unless they are revoked.
+    /// - Returns: whether it has changed.
+    @discardableResult
+    func updateConnectString(readmitted: [String] = []) throws -> Bool {
+        // The file is lost if the directory has been put together from the servers' folders.
+        let isLost = !Files.exists("\(path)/\(Self.connectFile)")
+        let old = isLost ? [] : try connectString().split(separator: ",").map(String.init)
         var new = old
         for folder in try servers() {
             let address = [folder.server].connectString
-            if folder.isRevoked { new.removeAll { $0 == address } }
-            if readmitted.contains(folder.server.folder), !new.contains(address) {
+            if folder.isRevoked {
+                new.removeAll { $0 == address }
+            } else if isLost || readmitted.contains(folder.server.folder), !new.contains(address) {
                 new.append(address)
             }
         }
-        if new.isEmpty || new == old { return }
+        if new.isEmpty || new == old { return false }
+
+        let clients = "\(path)/\(Self.clientsFolder)"
+        if !Files.exists(clients) {
+            try attempt("make \(clients)") { try Files.makeDirectory(clients, mode: 0o755) }
+        }
         try setConnectString(new.joined(separator: ","))
+        return true
     }
 
     /// Also updates each client's folder, which has to work when it is copied alone.

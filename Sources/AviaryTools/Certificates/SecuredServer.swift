@@ -59,6 +59,8 @@ struct ServerNames {
     /// Warnings to show the user.
     private(set) var notes: [String] = []
     private(set) var servers: [SecuredServer] = []
+    /// The named servers that the ensemble has already, each with the addresses that were given for it.
+    private(set) var repeated: [(folder: String, otherNames: [String])] = []
     private let firstOffset: Int
     /// The servers that the ensemble has already.
     private var present: [SecuredServer] = []
@@ -88,9 +90,9 @@ struct ServerNames {
         var unnamed = present
         for words in names {
             if let index = unnamed.firstIndex(where: { $0.host == words[0] }) {
-                notes.append(
-                    "\(unnamed.remove(at: index).folder) is there already, and keeps its certificates"
-                )
+                let folder = unnamed.remove(at: index).folder
+                repeated.append((folder, Array(words.dropFirst())))
+                notes.append("\(folder) is there already, and keeps its certificates")
                 continue
             }
             let id = ((present + servers).map(\.id).max() ?? 0) + 1

@@ -14,6 +14,9 @@ struct ReloadCommand: AsyncParsableCommand {
 
             The caller must be an administrator. To name the first one, send SIGHUP instead.
 
+            --json prints one object for each server: server, changed, restartKeys, warnings, and error if \
+            it has not reloaded. changed is null for a server before 2.1, which does not say.
+
             Examples:
               aviary reload zk1,zk2,zk3 --auth digest:super:secret
               aviary reload --client-dir orders/clients/admin
@@ -24,14 +27,25 @@ struct ReloadCommand: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("The servers, instead of --server.", valueName: "host:port,…"))
     var servers: [String] = []
 
+    @Flag(help: "Print one JSON object per line.")
+    var json = false
+
     @OptionGroup var connection: AuthenticatedServers
 
     func run() async throws {
         let order = ServerOrder(word: .reload)
-        try await order.send(with: ServerProbe(connection, arguments: servers)) { reply in
+        let probe = try ServerProbe(connection, arguments: servers)
+        try await order.send(with: probe, json: json ? { fields(of: $0) } : nil) { reply in
             let keys = (reply.restartKeys ?? []).joined(separator: ", ")
             return [keys.isEmpty ? "reloaded" : "reloaded; these keys need a restart: \(keys)"]
                 + (reply.warnings ?? []).map { "warning: \($0)" }
         }
+    }
+
+    private func fields(of reply: WordReply) -> JSONObject {
+        [
+            "changed": reply.error == nil ? reply.isChanged ?? JSONObject.null : false,
+            "restartKeys": reply.restartKeys ?? [], "warnings": reply.warnings ?? [],
+        ]
     }
 }

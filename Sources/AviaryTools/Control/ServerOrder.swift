@@ -11,19 +11,29 @@ struct ServerOrder {
     let word: OwnWord
     var query: (any Encodable & Sendable)?
 
-    /// - Parameter describe: the lines for a server that has carried the order out.
+    /// - Parameters:
+    ///   - json: if set, it gives the fields of one JSON object for each server, in place of `describe`.
+    ///   - describe: the lines for a server that has carried the order out.
     /// - Throws: an exit code if any server has not.
-    func send(with probe: ServerProbe, describe: (WordReply) -> [String]) async throws {
+    func send(
+        with probe: ServerProbe, json: ((WordReply) -> JSONObject)? = nil,
+        describe: (WordReply) -> [String]
+    ) async throws {
         let output = Output()
         var hasFailed = false
         let replies = await probe.hosts.concurrentMap { await reply(of: $0, probe.words) }
         for (host, reply) in zip(probe.hosts, replies) {
+            if let json {
+                output.json(json(reply).adding(["server": "\(host)", "error": reply.error]))
+            }
             if let error = reply.error {
                 hasFailed = true
                 writeToStandardError("aviary: \(host): \(Path.shown(Array(error.utf8)))\n")
                 continue
             }
-            for line in describe(reply) { output.line("\(host): \(Path.shown(Array(line.utf8)))") }
+            for line in json == nil ? describe(reply) : [] {
+                output.line("\(host): \(Path.shown(Array(line.utf8)))")
+            }
         }
         try output.finish()
         if hasFailed { throw ToolExit.unusable }

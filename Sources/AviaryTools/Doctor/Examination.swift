@@ -25,13 +25,13 @@ struct Examination: Sendable {
 
     func facts() async -> EnsembleFacts {
         let survey = await EnsembleSurvey(probe)
-        async let relayedBefore = relay(of: survey)
+        async let relayedBefore = survey.relayedAnswers(probe)
         let before = await survey.servers.concurrentMap { await visit($0.endpoint) }
         let firstRelay = await relayedBefore
 
         let start = ContinuousClock.now
         try? await Task.sleep(for: pause)
-        async let relayedNow = relay(of: survey, loadSeconds: LoadQuery.defaultSeconds)
+        async let relayedNow = survey.relayedAnswers(probe, loadSeconds: LoadQuery.defaultSeconds)
         let now = await survey.servers.concurrentMap { await visitWithOtherPorts($0.endpoint) }
         let elapsed = (ContinuousClock.now - start) / .seconds(1)
         let secondRelay = await relayedNow
@@ -49,8 +49,8 @@ struct Examination: Sendable {
         let relayed = survey.onlyRelayed.compactMap { id -> MemberFacts? in
             // A named server without a quorum may have given its id only now.
             let isExamined = members.contains { $0.listedAs == nil && $0.id == id }
-            guard !isExamined, var member = secondRelay?[id] else { return nil }
-            member.before = firstRelay?[id]?.now ?? member.now
+            guard !isExamined, var member = secondRelay[id] else { return nil }
+            member.before = firstRelay[id]?.now ?? member.now
             member.clockOffset = member.clockOffset.flatMap { own in
                 relayClockOffset.map { $0 + own }
             }
@@ -90,12 +90,6 @@ struct Examination: Sendable {
         }
         guard let (endpoint, _) = inheriting else { return nil }
         return await probe.openNodes(at: endpoint)
-    }
-
-    /// Asks the survey's relay again, if some members can be examined only through it.
-    private func relay(of survey: EnsembleSurvey, loadSeconds: Int? = nil) async -> MemberRelay? {
-        guard let endpoint = survey.relay?.endpoint, !survey.onlyRelayed.isEmpty else { return nil }
-        return await MemberRelay(asking: endpoint, probe, loadSeconds: loadSeconds)
     }
 
     private func visit(_ endpoint: MemberLocator.Endpoint) async -> Visit {

@@ -43,7 +43,7 @@ struct EnsembleStatusCommand: AsyncParsableCommand {
         discussion: """
             With --json it prints one object: version, voters, mayFail, split, and members with id, \
             role, state (in-sync, other-leader, log-not-writable, looking, down, unknown), mode, zxid, \
-            peers, clients, voter, clientAddress and secureClientAddress (null if not listed), \
+            peers, clients, voter, line (as apply takes it), clientAddress and secureClientAddress (null if not listed), \
             waiting if a member says why it has no leader, and assumedAddress if its port was guessed \
             and the server there is unproven. \
             mayFail counts only voters that are known to be in sync with the same leader.
@@ -116,7 +116,10 @@ struct EnsembleChangeOptions: ParsableArguments {
     @Flag(help: "Check and print the plan, and change nothing.")
     var dryRun = false
 
-    @Flag(help: "Print JSON objects, one per line: the plan, and each completed step.")
+    @Flag(
+        help: ArgumentHelp(
+            "Print JSON objects, one per line: the plan, and each completed step. The first has changed, "
+                + "which holds if the exit status is 0."))
     var json = false
 
     @Option(
@@ -142,7 +145,7 @@ struct EnsembleChangeOptions: ParsableArguments {
     }
 
     private func carryOut(_ run: EnsembleRun) async throws {
-        try run.announce(asJSON: json)
+        try run.announce(asJSON: json, isDryRun: dryRun)
         if !dryRun { try await run.carryOut(catchUpLimit: timeout.duration, asJSON: json) }
     }
 }

@@ -79,11 +79,12 @@ struct EnsembleRun: Sendable {
         notes += assumptions + view.uncheckedDisks
     }
 
-    func announce(asJSON: Bool) throws {
+    func announce(asJSON: Bool, isDryRun: Bool = false) throws {
         let output = Output()
         let notes = notes + plan.notes
         if asJSON {
-            output.json(["plan": plan.steps.map(\.words), "notes": notes])
+            let isChanged = !isDryRun && !plan.steps.isEmpty
+            output.json(["plan": plan.steps.map(\.words), "notes": notes, "changed": isChanged])
         } else {
             for (index, step) in plan.steps.enumerated() {
                 output.line("\(index + 1). \(step.words)")

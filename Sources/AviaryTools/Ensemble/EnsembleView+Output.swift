@@ -82,6 +82,7 @@ extension EnsembleView {
             "assumedAddress": status.isAssumed ? status.server : nil,
             "diskProblem": status.diskProblem, "priorityWaiting": status.priorityObstacle,
             "roundTripMilliseconds": status.roundTripMilliseconds,
+            "line": "\(member.id)=\(member.text)".replacing(":participant", with: ""),
             "peers": member.peersText, "clients": member.clientsText,
             "clientAddress": member.clientAddress?.text ?? JSONObject.null,
             "secureClientAddress": member.secureClientAddress?.text ?? JSONObject.null,

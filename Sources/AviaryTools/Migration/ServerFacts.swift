@@ -1,6 +1,7 @@
 import AviaryConfiguration
 import AviaryCore
 import AviaryText
+import AviaryWire
 import Zab
 
 /// What a running server is and has. After a move, these need not be equal, but must be no worse.
@@ -17,15 +18,11 @@ struct ServerFacts {
 
     /// Reads the answer to `srvr`. Nil if the server is not serving.
     init?(status: String) {
-        guard let version = status.firstMatch(of: /version: ([\d.]+)/),
-            let mode = status.firstMatch(of: /Mode: (\S+)/).flatMap({
-                ServerMode(rawValue: String($0.1))
-            }),
-            let zxid = status.firstMatch(of: /Zxid: 0x(\w+)/).flatMap({ UInt64($0.1, radix: 16) })
+        let summary = ServerSummary(status)
+        guard let version = summary.version, let mode = summary.mode, let zxid = summary.zxid
         else { return nil }
-        (release, self.mode, self.zxid) = (
-            ApacheRelease(text: String(version.1)), mode, zxid
-        )
+        release = ApacheRelease(text: version.number)
+        (self.mode, self.zxid) = (mode, UInt64(bitPattern: zxid.rawValue))
     }
 
     var values: [String: String] {

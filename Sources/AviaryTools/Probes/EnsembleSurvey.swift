@@ -26,12 +26,21 @@ struct EnsembleSurvey: Sendable {
     private var unreached: [ServerID] = []
 
     private let namedCount: Int
+    private let patience: Patience?
 
-    /// - Parameter known: the members to look for; by default the servers are asked for them.
-    init(_ probe: ServerProbe, members known: EnsembleConfiguration? = nil) async {
+    /// - Parameters:
+    ///   - known: the members to look for; by default the servers are asked for them.
+    ///   - patience: only a `QuickSurvey` has one. Others wait until they can judge each member's health.
+    init(
+        _ probe: ServerProbe, members known: EnsembleConfiguration? = nil, patience: Patience? = nil
+    )
+        async
+    {
         namedCount = probe.hosts.count
+        self.patience = patience
         servers = await probe.hosts.concurrentMap { host in
-            await probe.identify(.init(host: host, isEncrypted: probe.isEncrypted))
+            await probe.identify(
+                .init(host: host, isEncrypted: probe.isEncrypted), within: patience)
         }
         guard let locator = await locator(probe, members: known) else { return }
         configuration = locator.configuration
@@ -39,6 +48,7 @@ struct EnsembleSurvey: Sendable {
 
         var guesses = await findOthers(locator, probe)
         judge(guesses, locator)
+        if patience != nil { return }
 
         if relay == nil, !unreached.isEmpty {
             await askOneMember(probe)
@@ -83,6 +93,20 @@ struct EnsembleSurvey: Sendable {
 
     func view(of members: EnsembleConfiguration) -> EnsembleView {
         EnsembleView(members, servers: facts, unresponsive: unresponsive, down: down)
+    }
+
+    /// Fresh answers of members, passed on by another one. A member that gives none has no entry.
+    ///
+    /// - Parameter wanted: by default `onlyRelayed`.
+    func relayedAnswers(
+        of wanted: [ServerID]? = nil, _ probe: ServerProbe, loadSeconds: Int? = nil
+    ) async -> [ServerID: MemberFacts] {
+        let wanted = wanted ?? onlyRelayed
+        let serving = servers.first { $0.facts.mayRelay && $0.facts.now.mode != nil }
+        guard !wanted.isEmpty, let source = relay?.endpoint ?? serving?.endpoint,
+            let answers = await MemberRelay(asking: source, probe, loadSeconds: loadSeconds)
+        else { return [:] }
+        return wanted.reduce(into: [:]) { $0[$1] = answers[$1] }
     }
 
     /// A copy of this survey, with the answer to `wait` of each server that is leaderless or runs Aviary.
@@ -203,8 +227,8 @@ struct EnsembleSurvey: Sendable {
     {
         let others = locator.configuration.members.filter { !isNamed($0.id) }
         let named = servers
-        let attempts = await others.concurrentMap { member in
-            await Self.find(at: locator.endpoints(of: member), among: named, probe)
+        let attempts = await others.concurrentMap { [patience] member in
+            await Self.find(at: locator.endpoints(of: member), among: named, probe, patience)
         }
 
         var guesses: [GuessedServer] = []
@@ -225,7 +249,8 @@ struct EnsembleSurvey: Sendable {
     /// The first of a member's endpoints that answers. If none does, one that the operator named stands
     /// for the member, which would otherwise appear twice.
     private static func find(
-        at endpoints: [MemberLocator.Endpoint], among named: [Server], _ probe: ServerProbe
+        at endpoints: [MemberLocator.Endpoint], among named: [Server], _ probe: ServerProbe,
+        _ patience: Patience?
     ) async -> Server? {
         var lastTried: Server?
         var lastNamed: Server?
@@ -234,7 +259,7 @@ struct EnsembleSurvey: Sendable {
                 lastTried = known
                 lastNamed = known
             } else {
-                lastTried = await probe.identify(endpoint)
+                lastTried = await probe.identify(endpoint, within: patience)
             }
             if lastTried?.facts.reach == .answers { return lastTried }
         }
@@ -302,7 +327,7 @@ extension MemberFacts {
     /// A server without a quorum does not report its release.
     fileprivate var mayRelay: Bool {
         guard reach == .answers, source == .direct, now.mode != .standalone else { return false }
-        return now.server["Zookeeper version"]?.contains("-aviary-") ?? true
+        return now.version?.isAviary ?? true
     }
 }
 

@@ -1,6 +1,7 @@
 import AviaryClient
 import AviaryCommandLine
 import AviaryTLS
+import AviaryText
 import NIOCore
 import NIOPosix
 
@@ -109,7 +110,8 @@ struct PortProbe: Sendable {
 
     private func speaksPlaintext() async throws(ConnectionFailure) -> Bool {
         let answer = try await FourLetterProbe(host: host.name, port: host.port).answer(to: "srvr")
-        return answer.contains("ersion") || answer.contains("not currently serving")
+        let summary = ServerSummary(answer)
+        return summary.version != nil || summary.isWithoutQuorum
     }
 
     /// Probes a port that does not speak TLS.

@@ -25,7 +25,7 @@ struct EnsembleSettingsEditor: Sendable {
     /// A session without a chroot.
     let zk: ZooKeeper
     let probe: ServerProbe
-    private let survey: SettingsSurvey
+    private let survey: QuickSurvey
 
     /// Every member, as it answered when the command began.
     var members: [SettingsMember] { survey.members }
@@ -37,16 +37,15 @@ struct EnsembleSettingsEditor: Sendable {
 
     /// Surveys the members, and runs `body` in a session.
     ///
-    /// - Parameter words: further four letter words to ask each member.
     /// - Throws: an exit code, after printing the reason: 1 for a `Refusal` or invalid settings.
     static func run<Result: Sendable>(
-        _ connection: AuthenticatedServers, asking words: [String] = [],
+        _ connection: AuthenticatedServers,
         _ body: (EnsembleSettingsEditor) async throws -> Result
     ) async throws -> Result {
         do {
             var probe = try ServerProbe(connection)
             probe.bypassesWhitelist = true
-            let survey = try await SettingsSurvey(probe, asking: words)
+            let survey = try await QuickSurvey(probe)
 
             // A silent server would hold up the session for seconds.
             var options = try connection.options()
@@ -61,6 +60,13 @@ struct EnsembleSettingsEditor: Sendable {
         } catch {
             throw ToolExit.unusable(because: error)
         }
+    }
+
+    /// Every member, with its present metrics. Those that did not answer at first are not waited for again.
+    func measuredMembers() async -> [SettingsMember] {
+        var survey = survey
+        await survey.refresh(members.filter { $0.facts != nil }, asking: ["mntr"])
+        return survey.members
     }
 
     /// The committed settings; empty if there is no node.

@@ -52,7 +52,7 @@ struct AddTenantCommand: AsyncParsableCommand {
                 + "also the nodes that have the top node's ACL. Needs the superuser."))
     var close = false
 
-    @Flag(help: "One JSON object for scripts.")
+    @Flag(help: "One JSON object for scripts, with the field changed.")
     var json = false
 
     @OptionGroup var connection: AuthenticatedServers
@@ -95,13 +95,15 @@ struct TenantReport: Sendable {
     let connect: String
     /// Nil if the identity is not from the directory of `aviary init`.
     let folder: String?
+    var isChanged = true
     var closing: SubtreeCloser.Counts?
     /// Set if a new identity has taken a removed one's place, without `--close`.
     var transfer: SubtreeCloser.Counts?
     var notes: [String] = []
 
     func print(to output: Output) {
-        output.line(output.bold("\(isNew ? "Added" : "Updated") the tenant \(name)."))
+        let verb = isNew ? "Added" : isChanged ? "Updated" : "Nothing to change for"
+        output.line(output.bold("\(verb) the tenant \(name)."))
         output.line("  identity        \(identity.settingText)")
         if let folder { output.line("  folder          \(Words.forShell(folder))") }
         output.line("  connect string  \(connect)")
@@ -122,7 +124,7 @@ struct TenantReport: Sendable {
         [
             "name": name.description, "key": name.key, "identity": identity.settingText,
             "folder": folder, "connect": connect, "subtree": name.subtree.description,
-            "closed": closing?.closed, "notes": notes,
+            "closed": closing?.closed, "notes": notes, "changed": isChanged,
         ]
     }
 }

@@ -35,13 +35,7 @@ struct ListTenantsCommand: AsyncParsableCommand {
     private static let measuringTime = Duration.milliseconds(500)
 
     func run() async throws {
-        let earlier = try await EnsembleSettingsEditor.run(connection, asking: ["mntr"]) {
-            $0.members
-        }
-        try await Task.sleep(for: Self.measuringTime)
-        let uses = try await EnsembleSettingsEditor.run(connection, asking: ["mntr"]) { editor in
-            try await measure(since: earlier, editor)
-        }
+        let uses = try await EnsembleSettingsEditor.run(connection, measure)
 
         let output = Output()
         if json {
@@ -56,16 +50,17 @@ struct ListTenantsCommand: AsyncParsableCommand {
         try output.finish()
     }
 
-    private func measure(since earlier: [SettingsMember], _ editor: EnsembleSettingsEditor)
-        async throws
-        -> [TenantUse]
-    {
+    private func measure(_ editor: EnsembleSettingsEditor) async throws -> [TenantUse] {
+        let earlier = await editor.measuredMembers()
+        try await Task.sleep(for: Self.measuringTime)
+        let members = await editor.measuredMembers()
+
         let stored = try await editor.read()
         let names = try await editor.zk.tenantNames()
-        let files = editor.members.compactMap { $0.report?.file }
+        let files = members.compactMap { $0.report?.file }
 
         // One member that ignores the node admits everybody.
-        let ignoring = editor.members.filter(\.ignoresNode)
+        let ignoring = members.filter(\.ignoresNode)
         let blocked = Set(ignoring.isEmpty ? ([stored] + files).flatMap(\.blockedIdentities) : [])
 
         var seen: Set<String> = []
@@ -75,7 +70,7 @@ struct ListTenantsCommand: AsyncParsableCommand {
 
         let counted = tenants.map { tenant in
             var use = TenantUse(
-                tenant, name: names[tenant.name], before: earlier, now: editor.members)
+                tenant, name: names[tenant.name], before: earlier, now: members)
             use.isBlocked = tenant.identity.map { blocked.contains($0.settingText) } ?? false
             return use
         }
@@ -102,7 +97,7 @@ struct ListTenantsCommand: AsyncParsableCommand {
             writeToStandardError(
                 "aviary: warning: cannot read the quotas; log in as the superuser\n")
         }
-        let silent = editor.members.filter { $0.metric("uptime") == nil || !$0.isKnown }
+        let silent = members.filter { $0.metric("uptime") == nil || !$0.isKnown }
         if !silent.isEmpty {
             writeToStandardError(
                 "aviary: warning: the use and the zoo.cfg of \(silent.names) are unknown\n")

@@ -3,7 +3,7 @@ import AviaryClient
 import AviaryCommandLine
 import AviaryConfiguration
 import AviaryCore
-import AviaryRecipes
+import AviaryText
 
 struct RemoveTenantCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -16,6 +16,9 @@ struct RemoveTenantCommand: AsyncParsableCommand {
 
             "aviary tenant add" lets the application back in. It gets a certificate with a new \
             subject, and the old subject stays blocked.
+
+            Repeating the command succeeds while the name's identity is blocked. --json prints one \
+            object: name, found, changed, identity, and the revocation lists to copy in files.
 
             Examples:
               aviary tenant remove billing --client-dir orders/clients/admin
@@ -30,6 +33,9 @@ struct RemoveTenantCommand: AsyncParsableCommand {
     @Flag(help: "Also delete its subtree, with all nodes below it.")
     var deleteData = false
 
+    @Flag(help: "One JSON object for scripts.")
+    var json = false
+
     @OptionGroup var connection: AuthenticatedServers
 
     func validate() throws { _ = try TenantName(argument: name) }
@@ -38,96 +44,54 @@ struct RemoveTenantCommand: AsyncParsableCommand {
         try await EnsembleSettingsEditor.run(connection) { editor in
             let output = Output()
             defer { output.flush() }
-            try await remove(with: editor, output)
+            guard let removal = try await TenantRemoval(self, editor) else {
+                if json { output.json(["name": name, "found": false, "changed": false]) }
+                throw EnsembleSettingsEditor.Refusal(
+                    description: "there is no tenant \(name); aviary tenant list shows them")
+            }
+
+            let report = try await removal.run { if !json { print($0, of: removal, to: output) } }
+            if json {
+                output.json([
+                    "name": name, "found": true, "changed": report.isChanged,
+                    "identity": removal.identity.settingText,
+                    "files": report.revocation?.delivery.paths ?? [],
+                ])
+            } else {
+                try print(report.revocation, of: removal, to: output)
+            }
             try output.finish()
         }
     }
 
-    private func remove(with editor: EnsembleSettingsEditor, _ output: Output) async throws {
-        try await editor.checkPermission()
-        try editor.checkSupport()
-
-        let entry = TenantEntry(name: try TenantName(argument: name))
-        try await entry.name.checkOwnsKey(editor)
-        let own = try TenantCertificate(of: entry.name, connection).flatMap { $0.exists ? $0 : nil }
-        let stored = try await editor.read()
-        let tenant = entry.tenant(in: stored)
-        let identity = tenant == nil ? own?.held?.identity : tenant?.identity
-        try checkFiles(for: entry, identity, of: editor)
-
-        guard let identity, identity.canBeBlocked else {
-            let advice =
-                tenant == nil
-                ? "there is no tenant \(entry.name); aviary tenant list shows them"
-                : "the tenant \(entry.name) is not defined by a certificate or a SASL user, so it cannot be "
-                    + "locked out; to lift its limits, remove its keys with aviary config unset"
-            throw EnsembleSettingsEditor.Refusal(description: advice)
-        }
-
-        // After a restore, the folder may have a later subject than the ensemble knows. An earlier one
-        // is blocked, and means that the directory is an outdated copy.
-        let held = own?.firstSubject.namesake(identity) == nil ? nil : own?.held?.identity
-        let isOutdated = held.map {
-            $0 != identity && stored.blockedIdentities.contains($0.settingText)
-        }
-        let certificate = isOutdated == false ? own : nil
-        try await certificate?.consultServers()
-
-        let subtree = entry.name.subtree
-        let hasSubtree = try await editor.zk.hasNode(subtree)
-        try await lockOut(entry, identity, and: held, with: editor)
-
-        output.line(output.bold("Removed the tenant \(entry.name)."))
-        output.line("\(identity.settingText) is blocked, and its sessions will expire.")
-        if tenant != nil { output.line("Its limits and its quota are deleted.") }
-        if hasSubtree {
-            output.line(
-                deleteData ? "Deleted \(subtree)." : "\(subtree) keeps its nodes and their ACLs.")
+    private func print(_ report: TenantRemoval.Report, of removal: TenantRemoval, to output: Output)
+    {
+        let (identity, subtree) = (removal.identity.settingText, removal.entry.name.subtree)
+        if report.isChanged {
+            output.line(output.bold("Removed the tenant \(name)."))
+            output.line("\(identity) is blocked, and its sessions will expire.")
         } else {
-            output.line("\(subtree) does not exist.")
+            output.line(output.bold("The tenant \(name) has been removed already."))
+            output.line("\(identity) is blocked.")
         }
-        if let certificate {
-            try certificate.revoke(reportingTo: output)
-        } else if identity.scheme == "x509" {
+        if removal.isTenant { output.line("Its limits and its quota are deleted.") }
+
+        let fate = deleteData ? "Deleted \(subtree)." : "\(subtree) keeps its nodes and their ACLs."
+        output.line(report.hadSubtree ? fate : "\(subtree) does not exist.")
+    }
+
+    private func print(
+        _ revocation: TenantCertificate.Revocation?, of removal: TenantRemoval, to output: Output
+    ) throws {
+        if let revocation {
+            let count = Words.count(revocation.count, "certificate")
+            output.line(
+                revocation.count > 0 ? "Revoked \(count)." : "Its certificates are revoked.")
+            try revocation.delivery.print(to: output)
+        } else if removal.identity.scheme == "x509" {
             output.line(
                 "Its certificate was not revoked, which matters only if a restore loses the block; "
                     + "do that where it was issued.")
         }
-    }
-
-    private func lockOut(
-        _ entry: TenantEntry, _ identity: Identity, and held: Identity?,
-        with editor: EnsembleSettingsEditor
-    ) async throws {
-        let (zk, subtree) = (editor.zk, entry.name.subtree)
-        let quota = TreeChange(zk: zk, task: "deleting the quota of \(subtree)") {
-            try await SubtreeQuota(subtree: subtree).delete(in: &$0, zk)
-        }
-        if deleteData { try await zk.requireSuperuser(for: "--delete-data") }
-        try await quota.rehearse()
-
-        // The application is blocked first, so that it never runs without its limits.
-        try await editor.change { settings in
-            for each in [identity, held].compactMap(\.self) { settings.block(each.settingText) }
-        }
-        if deleteData { try await zk.deleteRecursively(subtree) }
-        try await quota.commit()
-
-        // The tenant's keys go last, so that a repeated command still finds the identity.
-        try await editor.change { settings in
-            settings.removeKeys(withPrefix: entry.prefix)
-            entry.withdrawFeed(from: identity, in: &settings)
-        }
-    }
-
-    private func checkFiles(
-        for entry: TenantEntry, _ identity: Identity?, of editor: EnsembleSettingsEditor
-    ) throws {
-        let defining = editor.members.filter { member in
-            member.fileTenants.contains {
-                $0.name == entry.name.key || identity != nil && $0.identity == identity
-            }
-        }
-        try defining.refuseIfAny(whoseFile: "defines the tenant \(entry.name)")
     }
 }

@@ -40,7 +40,9 @@ struct SubtreeQuota: Sendable {
         if names == nil { writes.create(folder, acl: acl) }
 
         if let stored {
-            writes.setData(limitsNode, Array(quota.limits.utf8), version: stored.stat.version)
+            if QuotaText(stored.data) != quota {
+                writes.setData(limitsNode, Array(quota.limits.utf8), version: stored.stat.version)
+            }
         } else {
             try await refuseNesting(zk)
             writes.create(limitsNode, Array(quota.limits.utf8), acl: acl)

@@ -12,11 +12,10 @@ extension TenantAddition {
 
     /// For a tenant by path, address or password, which this command would replace with another.
     static func refusal(ofForeign name: TenantName, _ command: AddTenantCommand) -> any Error {
-        let quota = [
-            command.limits.nodes.map { "-N \($0)" }, command.limits.bytes.map { "-B \($0.count)" },
-        ]
-        let commands = quota.compactMap(\.self).map {
-            command.connection.command("shell", "setquota \($0) \(name.subtree)")
+        // For `setquota`, 0 would be a limit.
+        let quota = [("-N", command.limits.nodes ?? 0), ("-B", command.limits.bytes?.count ?? 0)]
+        let commands = quota.filter { $1 > 0 }.map {
+            command.connection.command("shell", "setquota \($0) \($1) \(name.subtree)")
         }
         return Refusal(
             description: "the tenant \(name) is not defined by a certificate or a SASL user; "
@@ -169,10 +168,7 @@ extension TenantAddition {
         // Members count connections only for tenants, so a new one is defined first, without limits.
         if isNew { try await editor.change { define(in: &$0) } }
         let metric = "\(name.key)_tenant_connections"
-        let isConnected = try await EnsembleSettingsEditor.run(command.connection, asking: ["mntr"])
-        {
-            $0.members.contains { ($0.metric(metric) ?? 0) > 0 }
-        }
+        let isConnected = await editor.measuredMembers().contains { ($0.metric(metric) ?? 0) > 0 }
         if isConnected { return }
         if isNew { try await editor.change { $0.removeKeys(withPrefix: entry.prefix) } }
 

@@ -35,6 +35,10 @@ extension TenantAddition {
                     + command.connection.command("config set", "acl.inherit=/"))
         }
 
+        notes += editor.members.compactMap { $0.facts?.now }.privacyGaps.map {
+            "\($0.problem) \($0.advice)"
+        }
+
         let overridden = editor.members(defining: entry.prefix)
         if !overridden.isEmpty {
             notes.append(

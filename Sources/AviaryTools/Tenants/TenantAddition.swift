@@ -94,8 +94,8 @@ struct TenantAddition {
 
         // The settings unblock a SASL user, so its quota comes first. They also decide between two
         // commands that have drawn different subjects, so the ACLs follow them.
-        try await nodes.commit()
-        try await editor.change(edit)
+        let hasWrittenNodes = try await nodes.commit()
+        let outcome = try await editor.change(edit)
         let counts = walks ? try await transfer.run(on: name.subtree, editor.zk) : nil
 
         // The certificate comes last. While it is missing, a repeated command walks the subtree again.
@@ -105,6 +105,9 @@ struct TenantAddition {
             name: name, identity: identity, isNew: isNew,
             connect: try servers() + name.subtree.description,
             folder: own?.certificate.folder)
+        report.isChanged =
+            isNew || hasWrittenNodes || outcome.isChanged || needsCertificate
+            || counts?.closed ?? 0 > 0
         if command.close { report.closing = counts }
         if !command.close, counts?.closed ?? 0 > 0 { report.transfer = counts }
         report.notes = try await notes(after: counts, created: top == .missing)

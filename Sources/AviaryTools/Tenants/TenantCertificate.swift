@@ -88,10 +88,17 @@ struct TenantCertificate {
         }
     }
 
-    /// Revokes the current and all earlier certificates, and prints the lists to copy.
-    func revoke(reportingTo output: Output) throws {
+    struct Revocation {
+        /// The certificates that were not revoked before.
+        let count: Int
+        /// The lists that the servers need.
+        let delivery: Delivery
+    }
+
+    /// Revokes the current and all earlier certificates.
+    func revoke() throws -> Revocation? {
         try SecuredEnsemble.locked(ensemble.path) { current in
-            guard let file = file(in: current) else { return }
+            guard let file = file(in: current) else { return nil }
 
             let all = try file.replacedCertificates() + [file.certificate()]
             let issued = all.filter(current[.clients].hasIssued).withoutRepetitions
@@ -99,9 +106,9 @@ struct TenantCertificate {
                 throw UsageError("the CAs of \(current.path) have not issued \(file.path)")
             }
 
+            let count = try issued.count { try !current[.clients].hasRevoked($0) }
             let lists = try current.revoke(issued)
-            output.line("Revoked \(Words.count(issued.count, "certificate")) in \(folder).")
-            try Delivery(ensemble: current, paths: lists).print(to: output)
+            return Revocation(count: count, delivery: Delivery(ensemble: current, paths: lists))
         }
     }
 

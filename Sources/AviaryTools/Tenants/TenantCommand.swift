@@ -45,8 +45,7 @@ extension TenantName {
     func checkOwnsKey(_ editor: EnsembleSettingsEditor) async throws {
         // A certificate still tells the name if the subtree is gone, or the root cannot be listed.
         let identity = TenantEntry(name: self).tenant(in: try await editor.read())?.identity
-        let certified = identity?.settingText.prefixMatch(of: #/x509:CN=([^,]+)/#)
-            .flatMap { TenantName(String($0.1)) }
+        let certified = identity?.scheme == "x509" ? identity?.tenantName : nil
 
         let owner = try await editor.zk.tenantNames()[key] ?? certified
         guard let owner, owner.key == key, owner != self else { return }

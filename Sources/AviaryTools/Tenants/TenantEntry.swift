@@ -46,6 +46,13 @@ extension Identity {
     /// The identity as the value of a setting.
     var settingText: String { "\(scheme):\(id)" }
 
+    /// The name that a SASL user or a certificate's first attribute suggests for its tenant.
+    var tenantName: TenantName? {
+        settingText.prefixMatch(of: #/(?:x509:CN=|sasl:)([^,]+)/#).flatMap {
+            TenantName(String($0.1))
+        }
+    }
+
     /// Whether this is one certificate or SASL user, which the ensemble's settings can name and block.
     var canBeBlocked: Bool {
         ["x509", "sasl"].contains(scheme) && !settingText.contains(";")

@@ -27,11 +27,16 @@ struct TreeChange {
         }
     }
 
-    func commit() async throws {
+    /// - Returns: whether there was anything to write.
+    func commit() async throws -> Bool {
+        var isChanged = false
         try await repeating {
             let writes = try await planned()
-            if !writes.isEmpty { _ = try await zk.multi(writes) }
+            if writes.isEmpty { return }
+            isChanged = true
+            _ = try await zk.multi(writes)
         }
+        return isChanged
     }
 
     private func planned() async throws -> Multi {

@@ -61,11 +61,11 @@ struct LoadPoller: Sendable {
 
     /// The load of the members that only another member reaches.
     private func pollRelay() async -> Answers {
-        guard let endpoint = survey.relay?.endpoint, !survey.onlyRelayed.isEmpty else { return [] }
-        let relay = await MemberRelay(asking: endpoint, probe, loadSeconds: seconds)
+        guard let endpoint = survey.relay?.endpoint else { return [] }
+        let answers = await survey.relayedAnswers(probe, loadSeconds: seconds)
 
         return survey.onlyRelayed.map { id -> (name: String, answer: LoadSummary.Answer) in
-            guard let member = relay?[id] else {
+            guard let member = answers[id] else {
                 return ("server \(id)", .problem("does not answer through \(endpoint.host)"))
             }
             let advice =

@@ -20,6 +20,12 @@ export function bytes(number) {
     return `${value.toFixed(value < 10 ? 1 : 0)} ${units[unit]}`;
 }
 
+/** A tenant's limit, in the units of `aviary tenant add`: 100M there is 100 MiB here. */
+export function binaryBytes(number) {
+    const power = Math.min(4, Math.floor(Math.log2(Math.max(number, 1)) / 10));
+    return `${Number((number / 1024 ** power).toFixed(1))} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`;
+}
+
 export function duration(milliseconds) {
     const steps = [[86400000, 'day'], [3600000, 'hour'], [60000, 'minute'], [1000, 'second']];
     for (const [length, name] of steps) {

@@ -1,7 +1,7 @@
 import {ask, send} from '/console/api.js';
 import {confirm} from '/console/dialog.js';
 import {h, nodeLink, table} from '/console/dom.js';
-import {ago, bytes, count, visible} from '/console/format.js';
+import {ago, binaryBytes, count, visible} from '/console/format.js';
 import {account, allow} from '/console/login.js';
 
 async function close(row) {
@@ -22,10 +22,10 @@ function tenantColumn(title, field, format = (value) => value.toLocaleString('en
 
 const tenantColumns = [
     {title: 'Tenant', value: (row) => row.name},
-    tenantColumn('Requests/s', 'requestsPerSecond'), tenantColumn('Bytes/s', 'bytesPerSecond', bytes),
-    tenantColumn('Connections', 'connections'), tenantColumn('Watches', 'watches'),
+    tenantColumn('Requests/s', 'requestsPerSecond'), tenantColumn('Bytes/s', 'bytesPerSecond', binaryBytes),
+    tenantColumn('Connections here', 'connections'), tenantColumn('Watches here', 'watches'),
     tenantColumn('Ephemeral nodes', 'ephemerals'),
-    tenantColumn('Nodes', 'nodes'), tenantColumn('Data', 'dataBytes', bytes),
+    tenantColumn('Nodes', 'nodes'), tenantColumn('Data', 'dataBytes', binaryBytes),
     ...[['Delayed', 'delayed'], ['Refused', 'refused']].map(([title, field]) =>
         ({title, number: true, value: (row) => row[field], text: (row) => row[field].toLocaleString('en')})),
 ];
@@ -53,8 +53,8 @@ function tenantTable(place) {
     function draw() {
         if (rows.length === 0) return place.replaceChildren();
         place.replaceChildren(h('h2', {}, 'Tenants'),
-            h('p', {class: 'lead'}, 'Use and limits on this server. Nodes and data need a quota, and only the leader '
-                + 'counts the ephemeral nodes of an identity.'),
+            h('p', {class: 'lead'}, 'Use and limits on this server alone: a tenant may be busy on other members, which '
+                + 'aviary tenant list shows. Nodes and data need a quota, and only the leader counts the ephemeral nodes of an identity.'),
             table(tenantColumns, rows, order, sort));
     }
 
@@ -106,7 +106,7 @@ export function sessions(page) {
         title.textContent = count(all.length, 'session');
         if (all.length === 0) {
             return list.replaceChildren(h('p', {class: 'empty'},
-                'Nobody is connected. A client that connects to this server is listed here, with what it holds.'));
+                'Nobody is connected to this server. In an ensemble, the clients of other members are listed there.'));
         }
         const wanted = input.value.toLowerCase();
         const rows = all.filter((row) => JSON.stringify(row).toLowerCase().includes(wanted)).slice(0, 1000);

@@ -11,7 +11,7 @@ class Console(browser.Browser):
     def test_an_empty_server_has_a_sentence_on_every_page(self):
         self.start()
         for page, sentence in (('ensemble', 'Standalone server, serving clients.'),
-                               ('tree', 'The data of this node is empty.'), ('sessions', 'Nobody is connected.'),
+                               ('tree', 'The data of this node is empty.'), ('sessions', 'Nobody is connected to this server.'),
                                ('watches', 'No client of this server watches')):
             self.open(page)
             self.wait_for(sentence)

@@ -43,12 +43,34 @@ class Files(InitCase):
     def test_nothing_is_overwritten_and_clients_can_be_added(self):
         folder = self.init()
         before = {path: path.read_bytes() for path in folder.rglob('*') if path.is_file()}
-        self.ends(2, 'init', 'orders')
-        self.ends(2, 'init', 'orders', '--servers', 'localhost')
+        self.assertFalse(self.value('init', 'orders')['changed'])
+        self.assertFalse(self.value('init', 'orders', '--servers', 'localhost')['changed'])
         added = self.value('init', 'orders', '--clients', 'admin,late')
         self.assertEqual(['late'], [client['name'] for client in added['clients']])
         self.assertEqual(before, {path: path.read_bytes() for path in before})
         self.findings('orders', code=0)
+
+    def test_the_same_arguments_change_nothing_and_contradicting_ones_are_refused(self):
+        words = {'--servers': 'a.example=10.0.0.1,b.example,c.example', '--clients': 'app', '--at': '/etc/aviary',
+                 '--data-dir': '/srv/data', '--log-dir': '/srv/log', '--metrics-port': '7000', '--port': '3281'}
+
+        def init(options):
+            return 'init', 'orders', '--offline', *(f'{key}={value}' for key, value in options.items())
+
+        self.assertTrue(self.value(*init(words))['changed'])
+        before = {path: path.read_bytes() for path in self.folder.rglob('*') if path.is_file()}
+        self.assertFalse(self.value(*init(words))['changed'])
+        for key, value in (('--at', '/opt'), ('--data-dir', '/srv/other'), ('--log-dir', '/srv/other'),
+                           ('--metrics-port', '7001'), ('--port', '4281'), ('--servers', 'a.example=10.0.0.2')):
+            self.ends(2, *init({**words, key: value}))
+        self.assertEqual(before, {path: path.read_bytes() for path in self.folder.rglob('*') if path.is_file()})
+
+    def test_servers_that_have_certificates_get_none_from_new_cas(self):
+        folder = self.init()
+        refusal = self.run_tool('init', 'again', '--for', folder / 'localhost' / 'zoo.cfg')
+        self.assertEqual(2, refusal.returncode)
+        self.assertIn('ssl.keyStore.location', refusal.stderr)
+        self.assertEqual(['orders'], os.listdir(self.folder))
 
     def test_a_directory_with_other_files_is_left_alone(self):
         (self.folder / 'orders').mkdir()
