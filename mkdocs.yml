@@ -46,6 +46,7 @@ nav:
       - sizing.md
       - install.md
       - kubernetes.md
+      - ansible.md
       - ensemble.md
       - security.md
       - access.md
