@@ -33,7 +33,7 @@ jobs:
     env:
       AVIARY_STRICT: "1"
     container:
-      image: swift:6.3-bookworm
+      image: swift:6.3.1-bookworm
       # The live tests create network namespaces, and leave orphans for an init process to reap.
       options: --init --privileged
     steps:

@@ -61,7 +61,7 @@ jobs:
               until .build/release/aviary status > /dev/null 2>&1; do kill -0 $!; sleep 10; done
               kill $!
     container:
-      image: swift:6.3-bookworm
+      image: swift:6.3.1-bookworm
       # The live tests create network namespaces, and leave orphans for an init process to reap.
       options: --init --privileged
     steps:
@@ -84,6 +84,49 @@ jobs:
             .build-sanitize/reports-*
           include-hidden-files: true
           if-no-files-found: ignore
+  # A tag publishes nothing unless these build on both architectures.
+  release-files:
+    name: the release's files on ${{ matrix.runner }}
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    container: swift:6.3.1-bookworm
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: Scripts/release
+      - uses: ./.github/actions/test-archive
+  release-image:
+    name: the release's image on ${{ matrix.runner }}
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - run: docker build --tag aviary --build-arg "AVIARY_COMMIT=${GITHUB_SHA::8}" --file Packaging/Containerfile .
+        shell: bash
+      - run: docker run --rm aviary aviary simulate --seed 1 --count 200
+  arm64:
+    name: swift test on arm64
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 90
+    container: swift:6.3.1-bookworm
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: swift build && swift test
   newest-swift:
     name: the README's command on the newest Swift
     runs-on: ubuntu-24.04

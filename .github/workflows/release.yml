@@ -12,7 +12,7 @@ jobs:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 90
-    container: swift:6.3-bookworm
+    container: swift:6.3.1-bookworm
     steps:
       - uses: actions/checkout@v7
         with:
@@ -21,14 +21,7 @@ jobs:
       - run: Scripts/release "$GITHUB_REF_NAME"
         env:
           DEBEMAIL: ${{ vars.DEBEMAIL }}
-      - name: Test the program of the archive
-        run: |
-          mkdir "$RUNNER_TEMP/archive"
-          tar --extract --file dist/aviary-*-linux-*.tar.gz --strip-components 1 --directory "$RUNNER_TEMP/archive"
-          export AVIARY_BIN="$RUNNER_TEMP/archive/bin"
-          "$AVIARY_BIN/aviary" data verify Tests/Fixtures/storage/01b-history-standalone/data
-          "$AVIARY_BIN/aviary" simulate --seed 1 --count 200
-          env -C Tests/Live python3 -m unittest tests.ensembles.test_smoke
+      - uses: ./.github/actions/test-archive
       - uses: actions/upload-artifact@v7
         with:
           name: dist-${{ matrix.runner }}
