@@ -10,3 +10,5 @@ aviary_renew_before: ""
 aviary_backup_keep: 7d
 # How long a member may take to catch up, in seconds.
 aviary_catch_up_seconds: 900
+# Otherwise each task has a terminal, whose hangup in an interrupted run would kill dpkg halfway.
+ansible_pipelining: true  # noqa: var-naming[no-role-prefix]

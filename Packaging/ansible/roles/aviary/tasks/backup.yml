@@ -8,14 +8,11 @@
     mode: "0700"
 
 - name: Copy the backup's certificate
-  ansible.builtin.copy:
-    src: "{{ item }}"
-    dest: /etc/aviary/backup/
-    owner: aviary
-    group: aviary
-    mode: "0600"
-  diff: false
-  loop: "{{ query('fileglob', aviary_backup_folder ~ '/*') | sort }}"
+  ansible.builtin.import_tasks: secrets.yml
+  vars:
+    aviary_source: "{{ aviary_backup_folder }}"
+    aviary_target: /etc/aviary/backup
+    aviary_patterns: ["*"]
 
 - name: Write backup.env
   ansible.builtin.copy:

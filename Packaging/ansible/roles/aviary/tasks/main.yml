@@ -18,6 +18,7 @@
     path: "{{ aviary_data_dir }}/version-2"
   register: aviary_data
   ignore_unreachable: true
+  any_errors_fatal: false
 
 - name: Go on without a machine that cannot be reached
   ansible.builtin.meta: end_host

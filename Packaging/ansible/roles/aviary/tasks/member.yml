@@ -9,14 +9,11 @@
   loop: "{{ lookup('file', aviary_folder ~ '/zoo.cfg') | regex_findall('(?m)^data(?:Log)?Dir=(.*)$') + ['/etc/aviary/data'] }}"
 
 - name: Copy the id, the certificates and the session secret
-  ansible.builtin.copy:
-    src: "{{ item }}"
-    dest: /etc/aviary/{{ item | relpath(aviary_folder) }}
-    owner: aviary
-    group: aviary
-    mode: "0600"
-  diff: false
-  loop: "{{ query('fileglob', aviary_folder ~ '/*.pem', aviary_folder ~ '/*secret*', aviary_folder ~ '/data/myid') | sort }}"
+  ansible.builtin.import_tasks: secrets.yml
+  vars:
+    aviary_source: "{{ aviary_folder }}"
+    aviary_target: /etc/aviary
+    aviary_patterns: ["*.pem", "*secret*", data/myid]
 
 - name: Give the data directory its id
   ansible.builtin.copy:
@@ -31,7 +28,8 @@
     owner: aviary
     group: aviary
     mode: "0640"
-    validate: aviary config check %s
+    # Status 1 is for warnings, such as the even number of voters in a joining server's file.
+    validate: sh -c 'aviary config check "$0" || test $? = 1' %s
   # It has the hash of the superuser's password.
   diff: false
 
