@@ -46,6 +46,15 @@ CLICKHOUSE_ENGINE = CACHE / CLICKHOUSE.replace("==", "-")
 KUBERNETES = CACHE / "kubernetes-1.34-helm-4.2"
 KUBERNETES_PACKAGES = ("kubernetes-server=1.34", "kubernetes-client=1.34", "kubernetes-helm=4.2", "etcd")
 
+# The Debian of the host campaign's guest, and of the machines that Ansible manages.
+SUITE = "bookworm"
+# The root directory of those machines: what a server from a hosting company has, without a kernel and systemd.
+MACHINE_PACKAGES = (
+    "adduser init-system-helpers libstdc++6 mount openssh-server procps python3 python3-apt sudo xz-utils"
+)
+MACHINE_ROOT = CACHE / f"{SUITE}-{hashlib.sha256(MACHINE_PACKAGES.encode()).hexdigest()[:8]}"
+ANSIBLE = ("ansible-core==2.19.15",)
+
 # Each package, with a program or file that shows it is installed.
 DEBIAN_PACKAGES = {
     "bind9-dnsutils": "dig",
@@ -54,6 +63,7 @@ DEBIAN_PACKAGES = {
     "chromium-driver": "chromedriver",
     "curl": "curl",
     "default-jdk-headless": "javac",
+    "dpkg-dev": "dpkg-shlibdeps",
     "g++": "g++",
     "haproxy": "/usr/sbin/haproxy",
     "iproute2": "ip",
@@ -63,6 +73,8 @@ DEBIAN_PACKAGES = {
     "krb5-user": "kinit",
     "libjetty9-java": "/usr/share/java/jetty9-server.jar",
     "libkrb5-dev": "krb5-config",
+    "mmdebstrap": "mmdebstrap",
+    "openssh-client": "ssh",
     "openssl": "openssl",
     "openvswitch-vtep": "vtep-ctl",
     "procps": "pgrep",
@@ -83,10 +95,10 @@ class InstallError(Exception):
     """Why something could not be installed."""
 
 
-def run(*command: str | pathlib.Path) -> None:
+def run(*command: str | pathlib.Path, seconds: int = TIMEOUT_SECONDS) -> None:
     try:
         done = subprocess.run(
-            command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=TIMEOUT_SECONDS, check=False
+            command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=seconds, check=False
         )
     except (OSError, subprocess.TimeoutExpired) as error:
         raise InstallError(str(error)) from error
@@ -189,6 +201,28 @@ def install_debian(packages: dict[str, str]) -> None:
         raise InstallError("; ".join(failures))
 
 
+def debian_mirror() -> list[str]:
+    """This machine's mirror if it runs the same Debian. Otherwise none, which selects mmdebstrap's default."""
+    query = ["apt-get", "indextargets", "--format", "$(REPO_URI)", f"Codename: {SUITE}", "Origin: Debian"]
+    return sorted(subprocess.check_output(query, text=True).split())[:1]
+
+
+def bootstrap(target: pathlib.Path, packages: str, *options: str) -> None:
+    """Installs a minimal Debian with these packages into a folder, or into a tar archive."""
+    if not shutil.which("mmdebstrap") or os.geteuid() != 0:
+        raise InstallError("mmdebstrap and root are needed")
+    run("mmdebstrap", "--quiet", "--variant=apt", "--dpkgopt=force-unsafe-io",
+        "--dpkgopt=path-exclude=/usr/share/locale/*", f"--include={','.join(packages.split())}",
+        *options, SUITE, target, *debian_mirror(), seconds=4 * TIMEOUT_SECONDS)
+
+
+def install_ansible() -> None:
+    """Also installs the Debian of the machines that it manages. They reach no mirror."""
+    install_python(*ANSIBLE)
+    no_mirror = '--customize-hook=: > "$1/etc/apt/sources.list"'
+    populate(MACHINE_ROOT, lambda staged: bootstrap(staged, MACHINE_PACKAGES, no_mirror))
+
+
 def activate() -> None:
     """Makes the cache visible to this process and its children. Variables that are set already win."""
     for folder in (str(python_folder(packages)) for packages in (KEY_STORES, KERBEROS, HYPOTHESIS, CLIENTS)):
@@ -211,6 +245,7 @@ def install() -> None:
         "Apache ZooKeeper 3.9.5 and Curator": lambda: populate(JARS, extract_jars),
         "ClickHouse's engine": lambda: populate(CLICKHOUSE_ENGINE, install_clickhouse),
         "Helm and Kubernetes": lambda: populate(KUBERNETES, install_kubernetes),
+        "Ansible and its machines": install_ansible,
     }
     for name, action in parts.items():
         try:

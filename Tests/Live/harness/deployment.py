@@ -189,11 +189,12 @@ class DeploymentCase(unittest.TestCase):
     host_count = 3
     has_real_timeouts = True
     has_delayed = False
+    network = staticmethod(private_network)
 
     def setUp(self):
         stack = contextlib.ExitStack()
         self.addCleanup(stack.close)
-        stack.enter_context(private_network())
+        stack.enter_context(self.network())
         pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
         self.folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="aviary-hosts-")))
         self.library = process_faults.library()

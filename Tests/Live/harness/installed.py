@@ -1,7 +1,7 @@
 """An ensemble from `aviary init` on machines that have the package, and an operator who follows printed commands.
 
 Each machine has its own network, root directory, data disk and log disk. Servers run as the packaged unit says.
-systemd and ssh do not run: `systemctl` and `scp` are carried out here.
+systemd and ssh do not run: `systemctl` and `scp` are carried out here. For dpkg and sshd, see `managed`.
 """
 
 import contextlib
@@ -36,6 +36,8 @@ UNIT, BACKUP_UNIT = (dict(re.findall(r"(?m)^(\w+)=(.*)$", (harness.ROOT / f"Pack
                      for name in ("aviary", "aviary-backup"))
 # The manual's names and addresses.
 NAMES = {number: (f"zk{number}.example", f"10.0.0.{4 + number}") for number in range(1, 10)}
+HOSTS = "".join(f"{address} {name}\n" for name, address in [("localhost", "127.0.0.1"), *NAMES.values()])
+PATH = "/usr/local/bin:/usr/bin:/usr/sbin"
 WORKSTATION = 99
 INSTALL = r"""
 mkdir -p dev proc usr tmp root run srv var/lib etc/aviary
@@ -60,21 +62,60 @@ echo 'hosts: files' > etc/nsswitch.conf
 """
 
 
-class Machine(Host):
+class RootedHost(Host):
+    """A host with a name and a root directory of its own, which a subclass fills."""
+
     def __init__(self, number, name, address, folder, library):
         super().__init__(number, folder, library, address)
         self.name = name
         self.enter = ["nsenter", "--net", "--mount", "--target", str(self.keeper.pid)]
         self.root = self.directory / "root"
         self.root.mkdir()
+        self.environment = {}
+
+    def path(self, path):
+        """Where the test finds a file of this machine. Relative paths are in root's home directory."""
+        return pathlib.Path(f"/proc/{self.keeper.pid}/root{self.root}{os.path.join('/root', path)}")
+
+    def entrance(self, directory: str) -> list[str]:
+        """The start of a command that runs on this machine, in that directory."""
+        raise NotImplementedError
+
+    def command(self, line, directory="/root"):
+        return [*self.entrance(directory), "env", "-i", f"PATH={PATH}", "bash", "-ec", line]
+
+    def attempt(self, line, directory="/root"):
+        command = self.command(line, directory)
+        return subprocess.run(command, capture_output=True, text=True, timeout=WAIT_SECONDS, check=False)
+
+    def run(self, line, directory="/root", code=0):
+        """Runs a line as root, and returns its output."""
+        done = self.attempt(line, directory)
+        if done.returncode != code:
+            raise AssertionError(f"{self.name}: {line}: status {done.returncode}\n{done.stdout}{done.stderr}")
+        return done.stdout + done.stderr
+
+    def is_running(self):
+        return self.process is not None and self.process.poll() is None
+
+    def listeners(self):
+        """Its listening TCP sockets, each with its address as the kernel prints it."""
+        tables = (pathlib.Path(f"/proc/{self.keeper.pid}/net/{name}") for name in ("tcp", "tcp6"))
+        text = "".join(table.read_text() for table in tables if table.exists())
+        return {(address, int(port, 16)) for address, port in re.findall(r"(?m)^ *\d+: (\w+):(\w+) \S+ 0A ", text)}
+
+
+class Machine(RootedHost):
+    """Has the program and the package's files, and its process is the server."""
+
+    def __init__(self, number, name, address, folder, library):
+        super().__init__(number, name, address, folder, library)
         arguments = [harness.BIN / "aviary", harness.ROOT / "Packaging/zoo.cfg", str(SERVICE_UID)]
         subprocess.run([*self.enter, "env", "-C", self.root, "sh", "-ec", INSTALL, "sh", *arguments], check=True)
-        names = [("localhost", "127.0.0.1"), *NAMES.values()]
-        self.path("/etc/hosts").write_text("".join(f"{address} {name}\n" for name, address in names))
+        self.path("/etc/hosts").write_text(HOSTS)
         shutil.copy(library, self.path("/run/faults.so"))
         shutil.copy(processors.library(), self.path("/run/processors.so"))
         self.disk = process_faults.Conditions(self.path("/run/faults"), library)
-        self.environment = {}
         self.template = self.unit(UNIT)
 
     def unit(self, unit):
@@ -88,29 +129,13 @@ class Machine(Host):
         )
         return shlex.join([*self.enter, "unshare", "--mount", "sh", "-ec", script])
 
-    def path(self, path):
-        """Where the test finds a file of this machine. Relative paths are in root's home directory."""
-        return pathlib.Path(f"/proc/{self.keeper.pid}/root{self.root}{os.path.join('/root', path)}")
-
-    def command(self, line, directory="/root"):
-        place = ["unshare", "--root", str(self.root), "--wd", directory]
-        return [*self.enter, *place, "env", "-i", "PATH=/usr/local/bin:/usr/bin:/usr/sbin", "bash", "-ec", line]
-
-    def attempt(self, line, directory="/root"):
-        command = self.command(line, directory)
-        return subprocess.run(command, capture_output=True, text=True, timeout=WAIT_SECONDS, check=False)
+    def entrance(self, directory: str) -> list[str]:
+        return [*self.enter, "unshare", "--root", str(self.root), "--wd", directory]
 
     def run(self, line, directory="/root", code=0):
-        """Runs a line as root, and returns its output."""
         if service := re.fullmatch(r"systemctl (start|stop|restart) aviary", line):
             return self.systemctl(service[1])
-        done = self.attempt(line, directory)
-        if done.returncode != code:
-            raise AssertionError(f"{self.name}: {line}: status {done.returncode}\n{done.stdout}{done.stderr}")
-        return done.stdout + done.stderr
-
-    def is_running(self):
-        return self.process is not None and self.process.poll() is None
+        return super().run(line, directory, code)
 
     def systemctl(self, verb):
         if verb != "start" and self.is_running() and self.terminate() != 0:
@@ -122,17 +147,12 @@ class Machine(Host):
                 raise harness.StartRefused(self.log_tail())
         return ""
 
-    def listeners(self):
-        """Its listening TCP sockets, each with its address as the kernel prints it."""
-        tables = (pathlib.Path(f"/proc/{self.keeper.pid}/net/{name}") for name in ("tcp", "tcp6"))
-        text = "".join(table.read_text() for table in tables if table.exists())
-        return {(address, int(port, 16)) for address, port in re.findall(r"(?m)^ *\d+: (\w+):(\w+) \S+ 0A ", text)}
-
 
 class Writer(BackgroundWriter):
     """An application that holds a lock in one session, and creates nodes."""
 
     interval_seconds = 0.05
+    tenant = "app"
 
     def __init__(self, client):
         super().__init__()
@@ -140,6 +160,7 @@ class Writer(BackgroundWriter):
         self.session = client.client_id[0]
         self.lock = client.Lock("/app/lock")
         self.lock.acquire()
+        self.lock_node = self.lock.node
         self.acknowledged = []
 
     def write(self):
@@ -161,8 +182,8 @@ class InstalledCase(DeploymentCase):
         # The files that applications have been given.
         self.deployed = self.folder / "deployed"
 
-    def add_machine(self, number, name, address):
-        self.machines[name] = machine = Machine(number, name, address, self.folder, self.library)
+    def add_machine(self, number, name, address, kind=Machine):
+        self.machines[name] = machine = kind(number, name, address, self.folder, self.library)
         self.addCleanup(machine.stop)
         return machine
 
@@ -263,17 +284,20 @@ class InstalledCase(DeploymentCase):
         self.writer.start()
 
     def assert_nothing_lost(self):
-        """At every member, on a new connection."""
-        writer = self.writer
+        self.assert_kept(self.writer)
+        self.assertEqual(self.writer.session, self.writer.client.client_id[0])
+
+    def assert_kept(self, writer):
+        """Its nodes and its lock are at every member, on a new connection."""
         writer.wait_for_more(1)
-        self.assertEqual(writer.session, writer.client.client_id[0])
-        acknowledged = set(writer.acknowledged)
+        acknowledged, top = set(writer.acknowledged), f"/{writer.tenant}"
         for host in self.hosts:
-            client = self.connect(host, self.deployed / "app/app.pem")
-            client.call(rawclient.SYNC, rawclient.text("/app"))
-            body = client.call(rawclient.GET_CHILDREN2, rawclient.watch_record("/app")).body
+            client = self.connect(host, self.deployed / writer.tenant / f"{writer.tenant}.pem")
+            client.call(rawclient.SYNC, rawclient.text(top))
+            body = client.call(rawclient.GET_CHILDREN2, rawclient.watch_record(top)).body
             self.assertEqual(set(), acknowledged - {body.text() for _ in range(body.unpack(">i"))})
-            lock = client.call(rawclient.EXISTS, rawclient.watch_record(f"/app/lock/{writer.lock.node}"))
+            lock = client.call(rawclient.EXISTS, rawclient.watch_record(f"{top}/lock/{writer.lock_node}"))
+            self.assertEqual(rawclient.OK, lock.error, f"{writer.tenant} has lost its lock")
             self.assertEqual(writer.session, lock.body.stat()["ephemeralOwner"])
             client.close_session()
 

@@ -2,13 +2,14 @@ import java.util.Scanner;
 import java.util.concurrent.Semaphore;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
+import org.apache.curator.framework.recipes.locks.InterProcessMutex;
 import org.apache.curator.retry.RetryNTimes;
 import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.ZooDefs;
 import org.apache.zookeeper.ZooKeeper;
 
-/** HOSTS: runs the lines that writer.py takes. */
+/** HOSTS: runs the lines that writer.py takes, and `lock PATH`, which holds that lock from then on. */
 public class CuratorWriter {
     public static void main(String[] arguments) throws Exception {
         // Retries would hide the failed calls that it reports.
@@ -20,6 +21,12 @@ public class CuratorWriter {
             if (words[0].equals("pipeline")) {
                 pipeline(client.getZookeeperClient().getZooKeeper(), Integer.parseInt(words[1]),
                         Integer.parseInt(words[2]), words[3]);
+                continue;
+            }
+            if (words[0].equals("lock")) {
+                new InterProcessMutex(client, words[1]).acquire();
+                long session = client.getZookeeperClient().getZooKeeper().getSessionId();
+                System.out.println("Locked " + client.getChildren().forPath(words[1]).get(0) + " " + session);
                 continue;
             }
             CreateMode mode = words[1].equals("-e") ? CreateMode.EPHEMERAL : CreateMode.PERSISTENT;

@@ -13,10 +13,9 @@ HOST_PACKAGES = {
     "dpkg-dev": "dpkg-shlibdeps", "e2fsprogs": "/sbin/mke2fs", "iproute2": "ip", "mmdebstrap": "mmdebstrap",
     "openssl": "openssl", "qemu-system-x86": "qemu-system-x86_64", "qemu-utils": "qemu-img",
 }
-SUITE = "bookworm"
 PACKAGES = """linux-image-amd64 systemd-sysv udev dbus sudo adduser procps iproute2 python3 curl netcat-openbsd
     e2fsprogs xfsprogs dmsetup libgssapi-krb5-2 docker.io containernetworking-plugins iptables apparmor
-    default-jre-headless libzookeeper-java"""
+    default-jre-headless libzookeeper-java openssh-server python3-apt"""
 # The guest has no mirror, so the container's base already has what the Containerfile installs.
 BASE_PACKAGES = "curl libgssapi-krb5-2 netcat-openbsd wget passwd"
 # Debian's ZooKeeper changes how our package installs, so it is only downloaded.
@@ -45,25 +44,14 @@ WantedBy=multi-user.target
 MASKED = "apt-daily.timer apt-daily-upgrade.timer e2scrub_reap.service e2scrub_all.timer fstrim.timer getty.target"
 
 
-def mirror():
-    """This machine's mirror if it runs the same Debian, and otherwise mmdebstrap's default."""
-    return sorted(subprocess.check_output(
-        ["apt-get", "indextargets", "--format", "$(REPO_URI)", f"Codename: {SUITE}", "Origin: Debian"], text=True
-    ).split())[:1]
-
-
-def bootstrap(target, packages, *options):
-    subprocess.run(["mmdebstrap", "--quiet", "--variant=apt", "--dpkgopt=force-unsafe-io",
-                    "--dpkgopt=path-exclude=/usr/share/locale/*", f"--include={','.join(packages.split())}",
-                    *options, SUITE, target, *mirror()], check=True)
-
-
 def build(folder, root):
-    bootstrap(root, PACKAGES, f"--setup-hook={SMALL_INITRD}", f"--customize-hook={DOWNLOAD}",
-              '--customize-hook=chroot "$1" systemd-machine-id-setup',
-              '--customize-hook=chroot "$1" systemctl --quiet disable docker containerd apparmor')
-    bootstrap(root / "opt/base.tar", BASE_PACKAGES, "--dpkgopt=path-exclude=/usr/share/doc/*",
-              "--dpkgopt=path-exclude=/usr/share/man/*", '--customize-hook=: > "$1/etc/apt/sources.list"')
+    dependencies.bootstrap(
+        root, PACKAGES, f"--setup-hook={SMALL_INITRD}", f"--customize-hook={DOWNLOAD}",
+        '--customize-hook=chroot "$1" systemd-machine-id-setup',
+        '--customize-hook=chroot "$1" systemctl --quiet disable docker containerd apparmor ssh')
+    dependencies.bootstrap(
+        root / "opt/base.tar", BASE_PACKAGES, "--dpkgopt=path-exclude=/usr/share/doc/*",
+        "--dpkgopt=path-exclude=/usr/share/man/*", '--customize-hook=: > "$1/etc/apt/sources.list"')
     # Packages are installed in the guest as they are on a user's machine.
     (root / "etc/dpkg/dpkg.cfg.d/99mmdebstrap").unlink()
     (root / "share").mkdir()
