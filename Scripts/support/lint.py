@@ -1,4 +1,4 @@
-"""Lints Python, shell, JavaScript, C and the workflows, except the files in Scripts/lint-exempt.txt."""
+"""Lints Python, shell, JavaScript, C, the workflows and the playbook, except the files in Scripts/lint-exempt.txt."""
 
 import collections
 import json
@@ -20,6 +20,9 @@ INTERPRETERS = {rb"python": "python", rb"\b(ba|da)?sh\b": "shell", rb"\b(node|de
 # Libraries dictate the parameters of callbacks.
 C_WARNINGS = ("-Wall", "-Wextra", "-Wno-unused-parameter", "-Werror")
 BORINGSSL = "checkouts/swift-nio-ssl/Sources/CNIOBoringSSL/include"
+PLAYBOOK = "Packaging/ansible"
+# The playbook's decisions belong in `aviary`, so its YAML stays below this.
+PLAYBOOK_LINES = 500
 
 
 def language(path: pathlib.Path) -> str | None:
@@ -27,6 +30,8 @@ def language(path: pathlib.Path) -> str | None:
         return None
     if path.match(".github/workflows/*.y*ml"):
         return "workflow"
+    if path.is_relative_to(ROOT / PLAYBOOK) and path.suffix in (".yml", ".yaml"):
+        return "ansible"
     if path.suffix in SUFFIXES:
         return SUFFIXES[path.suffix]
     with path.open("rb") as file:
@@ -159,6 +164,24 @@ def actionlint(files: list[str]) -> bool | None:
     return succeeds(folder / "bin/actionlint", "-shellcheck", shellcheck_program(), "-pyflakes=", *files)
 
 
+def ansible_lint(_: list[str]) -> bool:
+    folder = dependencies.install_python("ansible-lint==27.1.0", *dependencies.ANSIBLE)
+    # It would otherwise leave its caches in the checkout and in the home directory.
+    with tempfile.TemporaryDirectory() as scratch:
+        project = shutil.copytree(ROOT / PLAYBOOK, f"{scratch}/{PLAYBOOK}")
+        return succeeds(
+            "env", "-C", project, folder / "bin/ansible-lint", "-qq", "--offline", "--strict", "--profile=production",
+            HOME=scratch, PYTHONPATH=str(folder), PATH=f"{folder}/bin:{os.environ['PATH']}", LC_ALL="C.UTF-8",
+            PYTHONWARNINGS="ignore")
+
+
+def playbook_length(files: list[str]) -> bool:
+    count = sum(len((ROOT / name).read_text().splitlines()) for name in files)
+    if count >= PLAYBOOK_LINES:
+        print(f"{PLAYBOOK}: {count} lines of YAML; it must stay below {PLAYBOOK_LINES}", flush=True)
+    return count < PLAYBOOK_LINES
+
+
 def is_test(name: str) -> bool:
     path = pathlib.PurePath(name)
     return "Tests" in path.parts or path.name.startswith("test_")
@@ -176,6 +199,8 @@ def main() -> None:
         javascript_types: files["javascript"],
         clang: files["c"],
         actionlint: files["workflow"],
+        ansible_lint: files["ansible"],
+        playbook_length: files["ansible"],
     }
     failed = False
     for linter, names in linters.items():

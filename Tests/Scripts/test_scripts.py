@@ -100,7 +100,7 @@ class WithoutPip(unittest.TestCase):
         self.addCleanup(patch.stop)
 
     def test_a_linter_names_the_package_and_does_not_install_it(self):
-        for linter in (lint.ruff, lint.mypy, lint.shellcheck, lint.deno):
+        for linter in (lint.ruff, lint.mypy, lint.shellcheck, lint.deno, lint.ansible_lint):
             with self.assertRaisesRegex(dependencies.InstallError, "apt-get install python3-pip"):
                 linter(["file"])
         self.install_debian.assert_not_called()
