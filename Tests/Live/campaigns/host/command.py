@@ -18,10 +18,11 @@ import unittest
 
 import harness
 from campaigns import earlier_release
-from campaigns.host import containers, guest, image, kubernetes, limits, package, storage
+from campaigns.host import containers, guest, image, kubernetes, limits, package, playbook, storage
 from campaigns.host.case import GuestCase, fill_share
+from harness import packages
 
-MODULES = (package, storage, limits, containers, kubernetes)
+MODULES = (package, playbook, storage, limits, containers, kubernetes)
 
 
 def name_of(test):
@@ -66,13 +67,9 @@ class Verdicts(unittest.TestResult):
 
 def make_package(folder):
     program = harness.BIN / "aviary"
-    if not (version := earlier_release.version(str(program))):
+    if not earlier_release.version(str(program)):
         sys.exit(f"{program} is missing: run Scripts/build, or pass --package")
-    # The suffix makes it an upgrade of the release with the same version. Emulation would take long to decompress it.
-    subprocess.run([harness.ROOT / "Scripts/release", "--program", program, "--out", folder,
-                    f"v{version.split()[-1]}+test"], env=os.environ | {"DPKG_DEB_COMPRESSOR_TYPE": "none"},
-                   stdout=subprocess.DEVNULL, check=True)
-    return next(pathlib.Path(folder).glob("*.deb"))
+    return packages.build(program, pathlib.Path(folder))
 
 
 def existing_file(name):
@@ -88,6 +85,7 @@ def parse():
     parser.add_argument("--list", action="store_true", help="print the names of the cases")
     parser.add_argument("--package", type=existing_file, metavar="DEB", help="test this instead of the release build")
     parser.add_argument("--earlier", type=existing_file, metavar="DEB", help="the package to upgrade from")
+    parser.add_argument("--emulate", action="store_true", help="do without KVM, which may hang in a virtual machine")
     parser.add_argument("--cuts", type=int, default=30, help="the power cuts of each case (30)")
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 32), help="for the writes and the cuts")
     options = parser.parse_args()
@@ -119,11 +117,12 @@ def main():
             options.package = options.package or make_package(folder)
         except (harness.dependencies.InstallError, subprocess.CalledProcessError) as error:
             sys.exit(f"the guest cannot be prepared: {error}")
-        print(f"seed {options.seed}, {'KVM' if guest.has_kvm() else 'emulated processor'}", flush=True)
+        uses_kvm = guest.has_kvm() and not options.emulate
+        print(f"seed {options.seed}, {'KVM' if uses_kvm else 'emulated processor'}", flush=True)
         GuestCase.options = options
         for number in (signal.SIGINT, signal.SIGTERM):
             signal.signal(number, verdicts.interrupt)
-        with guest.fresh(system) as GuestCase.guest:
+        with guest.fresh(system, uses_kvm) as GuestCase.guest:
             fill_share(GuestCase.guest, options.package)
             unittest.TestSuite(tests).run(verdicts)
     print(f"{len(tests)} selected, {len(verdicts.failures)} failed, {len(verdicts.skipped)} not tested")

@@ -47,8 +47,9 @@ def wait(condition, what, pause_seconds=0.5):
 
 
 class Guest:
-    def __init__(self, image, folder):
+    def __init__(self, image, folder, uses_kvm):
         self.image, self.folder, self.process = image, folder, None
+        self.uses_kvm = uses_kvm
         self.power = PowerSupply()
         # /dev/vdb, /dev/vdc and /dev/vdd.
         self.disks = [Disk(folder / f"disk-{number}", self.power) for number in range(3)]
@@ -69,7 +70,7 @@ class Guest:
             self.boot()
 
     def boot(self, *kernel_options):
-        processor = "-accel kvm -cpu host" if has_kvm() else "-accel tcg -cpu qemu64"
+        processor = "-accel kvm -cpu host" if self.uses_kvm else "-accel tcg -cpu qemu64"
         options = f"""{processor} -m {MEMORY_MIB} -nodefaults -display none -no-reboot
             -serial file:console -monitor unix:monitor,server,nowait -device virtio-rng-pci
             -netdev tap,id=net,ifname=guest,script=no,downscript=no -device virtio-net-pci,netdev=net,romfile=
@@ -146,12 +147,12 @@ class Guest:
 
 
 @contextlib.contextmanager
-def fresh(image):
+def fresh(image, uses_kvm):
     """A guest that has not booted yet. Meanwhile, this process is in its network."""
     with private_network(), tempfile.TemporaryDirectory(prefix="aviary-host-") as folder:
         subprocess.run(["ip", "-batch", "-"], check=True, text=True,
                        input=f"tuntap add guest mode tap\naddress add {OUTSIDE}/24 dev guest\nlink set guest up\n")
-        guest = Guest(image, pathlib.Path(folder))
+        guest = Guest(image, pathlib.Path(folder), uses_kvm)
         try:
             yield guest
         finally:

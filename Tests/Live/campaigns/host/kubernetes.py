@@ -8,7 +8,7 @@ import subprocess
 from campaigns.host import node_images
 from campaigns.host.case import note
 from campaigns.host.containers import ImageCase, conda_program
-from campaigns.host.guest import ADDRESS, OUTSIDE, PATIENCE_SECONDS, has_kvm, wait
+from campaigns.host.guest import ADDRESS, OUTSIDE, PATIENCE_SECONDS, wait
 from harness import control_plane, dependencies, manual, rawclient
 from harness.background_writer import BackgroundWriter
 
@@ -78,7 +78,7 @@ class Chart(ImageCase):
         self.guest.run("cd /share/clone", f"docker image inspect aviary || {build}")
         disk = node_images.make_disk(self.guest)
         # The reboot also removes Docker's firewall rules.
-        if has_kvm():
+        if self.guest.uses_kvm:
             self.guest.reboot()
         else:
             note(f"the guest's clock runs at 1/{EMULATED_CLOCK_FACTOR} of its speed")

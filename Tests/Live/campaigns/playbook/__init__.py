@@ -1,0 +1,1 @@
+"""The Ansible playbook on machines in namespaces, behind `Scripts/campaign playbook`."""
