@@ -107,13 +107,9 @@ package struct ClientEncryption: ParsableArguments {
         } catch {
             throw ToolExit.unusable(error.description)
         }
-        var tls = ClientTLS(
-            authorities: source(
-                keys.trustStoreLocation, keys.trustStorePassword, keys.trustStorePasswordPath),
-            identity: source(
-                keys.keyStoreLocation, keys.keyStorePassword, keys.keyStorePasswordPath))
+        var tls = ClientTLS(authorities: source(keys.trustStore), identity: source(keys.keyStore))
         tls.checksHost = keys.hostnameVerification
-        tls.identity?.store.keyPath = keys.keyLocation.map(locate)
+        tls.identity?.store.keyPath = keys.keyStore.keyLocation.map(locate)
         if let caFile { tls.authorities = .file(caFile) }
         if let certificateFile { tls.identity = .file(certificateFile) }
         if let keyFile {
@@ -164,11 +160,11 @@ package struct ClientEncryption: ParsableArguments {
         return try ClientProperties(text, file: file, flags: flags)
     }
 
-    private func source(
-        _ file: String?, _ password: Secret<String>?, _ passwordFile: String?
-    ) -> ClientTLS.Source? {
-        file.map {
-            .file(locate($0), password: password?.exposed, passwordFile: passwordFile.map(locate))
+    private func source(_ store: TLSKeys.Store) -> ClientTLS.Source? {
+        store.location.map {
+            .file(
+                locate($0), password: store.password?.exposed,
+                passwordFile: store.passwordPath.map(locate))
         }
     }
 

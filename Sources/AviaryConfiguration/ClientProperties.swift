@@ -5,7 +5,7 @@ import AviaryWire
 /// `-Dzookeeper.KEY=VALUE` flags in `CLIENT_JVMFLAGS`. Kafka's client file spells them slightly
 /// differently.
 ///
-/// Source: ZKClientConfig, ZooKeeper 3.9.5.
+/// Source: ZKClientConfig, ZooKeeper 3.10.0.
 package struct ClientProperties {
     /// The environment variable.
     package static let variable = "CLIENT_JVMFLAGS"
@@ -45,7 +45,7 @@ package struct ClientProperties {
                 file: file, line: nil,
                 reason: "zookeeper.\(odd.key)=\(odd.value.onOneLine) is neither true nor false")
         }
-        if switches.isEmpty, isFromFile, keys.keyStoreLocation ?? keys.trustStoreLocation != nil {
+        if switches.isEmpty, isFromFile, keys.keyStore.location ?? keys.trustStore.location != nil {
             throw ConfigurationError(
                 file: file, line: nil,
                 reason:
@@ -57,18 +57,21 @@ package struct ClientProperties {
 
     package var keys: TLSKeys {
         var keys = TLSKeys()
-        keys.keyStoreLocation = self["ssl.keyStore.location"]
-        keys.keyLocation = self["ssl.keyStore.keyLocation"]
-        keys.keyStorePassword = self["ssl.keyStore.password"].map(Secret.init)
-        keys.keyStorePasswordPath = self["ssl.keyStore.passwordPath"]
-        keys.trustStoreLocation = self["ssl.trustStore.location"]
-        keys.trustStorePassword = self["ssl.trustStore.password"].map(Secret.init)
-        keys.trustStorePasswordPath = self["ssl.trustStore.passwordPath"]
+        let ownStore = store("ssl.client.keyStore")
+        keys.keyStore = ownStore.location == nil ? store("ssl.keyStore") : ownStore
+        keys.trustStore = store("ssl.trustStore")
         keys.enabledProtocols = self["ssl.enabledProtocols"] ?? self["ssl.enabled.protocols"]
         keys.protocolName = self["ssl.protocol"]
         keys.hostnameVerification =
             self["ssl.hostnameVerification"]?.lowercased() != "false"
             && values["ssl.endpoint.identification.algorithm"] != ""
         return keys
+    }
+
+    private func store(_ name: String) -> TLSKeys.Store {
+        TLSKeys.Store(
+            location: self["\(name).location"], keyLocation: self["\(name).keyLocation"],
+            password: self["\(name).password"].map(Secret.init),
+            passwordPath: self["\(name).passwordPath"])
     }
 }

@@ -139,13 +139,27 @@ package struct MemberSASLKeys: Sendable, Hashable {
 
 /// One side's `ssl.` keys, as written in `zoo.cfg`.
 package struct TLSKeys: Sendable, Hashable {
-    package var keyStoreLocation: String?
-    package var keyLocation: String?
-    package var keyStorePassword: Secret<String>?
-    package var keyStorePasswordPath: String?
-    package var trustStoreLocation: String?
-    package var trustStorePassword: Secret<String>?
-    package var trustStorePasswordPath: String?
+    /// The keys of one key store or trust store.
+    package struct Store: Sendable, Hashable {
+        package var location: String?
+        package var keyLocation: String?
+        package var password: Secret<String>?
+        package var passwordPath: String?
+
+        /// - Parameter place: resolves a relative path.
+        fileprivate func file(_ place: (String) -> String) -> StoreFile? {
+            guard let location else { return nil }
+            var file = StoreFile(
+                place(location), password: password?.exposed, passwordPath: passwordPath.map(place))
+            file.keyPath = keyLocation.map(place)
+            return file
+        }
+    }
+
+    package var keyStore = Store()
+    package var trustStore = Store()
+    package var clientKeyStore = Store()
+    package var serverTrustStore = Store()
     /// The protocol, by its Java name, such as `TLSv1.3`.
     package var protocolName: String?
     /// The enabled protocols, comma-separated.
@@ -180,6 +194,24 @@ extension ServerConfiguration {
             + "connect; aviary init --help says how to add TLS beside it; plaintext=accepted ends this warning"
     }
 
+    /// Whether any port uses this side's keys.
+    package func usesTLS(_ side: TLSSide) -> Bool {
+        switch side {
+        case .clients: encryption.isUsedByClients || adminKeys == side
+        case .members: encryption.isUsedByMembers && ensemble != nil || adminKeys == side
+        case .metrics: admin.servesMetricsWithTLS
+        }
+    }
+
+    /// Whether ignoring a key may admit peers that Apache's server refuses. That holds for every
+    /// unknown key of a side with TLS, since it may be misspelled, or come from a later release.
+    package func mustNotIgnore(_ key: String) -> Bool {
+        let name = String(key.trimmingPrefix("zookeeper."))
+        let sides: [TLSSide] = [.members, .clients, .metrics]
+        guard let side = sides.first(where: { name.hasPrefix($0.prefix) }) else { return false }
+        return ConfigurationKey.named(name)?.name != name && usesTLS(side)
+    }
+
     /// Resolves one side's keys into settings, without reading the files.
     ///
     /// - Parameter exists: whether a file exists. A relative path is resolved against the working
@@ -188,22 +220,14 @@ extension ServerConfiguration {
         _ side: TLSSide, exists: (String) -> Bool
     ) throws(ConfigurationError) -> TLSSettings {
         let keys = encryption[side]
-        func place(_ path: String?) -> String? {
-            path?.located(beside: file, exists: exists)
-        }
+        func place(_ path: String) -> String { path.located(beside: file, exists: exists) }
+
         var settings = TLSSettings()
-        settings.keyStore = place(keys.keyStoreLocation).map {
-            StoreFile(
-                $0, password: keys.keyStorePassword?.exposed,
-                passwordPath: place(keys.keyStorePasswordPath))
-        }
-        settings.keyStore?.keyPath = place(keys.keyLocation)
-        settings.trustStore = place(keys.trustStoreLocation).map {
-            StoreFile(
-                $0, password: keys.trustStorePassword?.exposed,
-                passwordPath: place(keys.trustStorePasswordPath))
-        }
-        settings.revocationFile = place(keys.crlFile)
+        settings.keyStore = keys.keyStore.file(place)
+        settings.trustStore = keys.trustStore.file(place)
+        settings.clientKeyStore = keys.clientKeyStore.file(place)
+        settings.serverTrustStore = keys.serverTrustStore.file(place)
+        settings.revocationFile = keys.crlFile.map(place)
         settings.versions = try versions(keys, side)
         settings.cipherSuites = try cipherSuites(keys, side)
         settings.clientCertificate =

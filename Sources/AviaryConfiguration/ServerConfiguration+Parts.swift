@@ -80,7 +80,8 @@ extension ServerConfiguration {
     package var adminKeys: TLSSide? {
         guard admin.isEnabled, admin.forcesHTTPS || admin.portUnification else { return nil }
         let isForClients =
-            encryption.members.keyStoreLocation == nil && encryption.clients.keyStoreLocation != nil
+            encryption.members.keyStore.location == nil
+            && encryption.clients.keyStore.location != nil
         return isForClients ? .clients : .members
     }
 

@@ -13,7 +13,7 @@ extension ZooCfg {
         }.sorted()
     }
 
-    /// All keys of ZooKeeper 3.9.5 and of Aviary, as the tables of docs/configuration.md.
+    /// All keys of ZooKeeper 3.10.0 and of Aviary, as the tables of docs/configuration.md.
     package static var manual: String {
         ConfigurationKey.sections.map { section in
             let head = """

@@ -39,7 +39,9 @@ package enum ZooCfg {
         try reading.finish(exists: exists, readFile: readFile)
         reading.warnAboutInactiveKeys()
         try reading.checkIgnored(flags.otherEntries)
+        try reading.checkUnknownTLSKeys(also: flags.otherEntries)
         try reading.checkJavaTrustStore()
+        try reading.checkJavaRevocation()
         return (reading.configuration, reading.warnings)
     }
 

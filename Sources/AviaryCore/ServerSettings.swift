@@ -79,6 +79,10 @@ package struct ServerSettings: Hashable, Sendable {
     package var maximumListingBytes = 32 << 20
     /// The maximum reply size of a multiRead; see `Database.multiReadLimitBytes`.
     package var maximumMultiReadBytes = 512 << 20
+    /// `multiRead.maxOps` and `multiRead.maxResponseBytes`; no limit below 1. They do not apply to
+    /// Keeper's dialect, whose clients read thousands of nodes at once.
+    package var maximumMultiReadOperations = 0
+    package var maximumMultiReadDataBytes = 0
     /// The size at which an outbox is moved to its connection's queue, where it counts against the
     /// memory budget. It is just below a power of two, because buffers round their capacity up to a
     /// power of two.

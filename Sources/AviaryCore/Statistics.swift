@@ -6,6 +6,7 @@ package struct Statistics: Sendable {
     package var packetsReceived = 0
     package var packetsSent = 0
     package var bytesReceived = 0
+    package var operations = OperationCounts()
     package var latency = Summary()
     package var readLatency = Distribution()
     package var updateLatency = Distribution()

@@ -281,6 +281,12 @@ final class ServerDriver: Sendable {
 
     func countRefusedCredential() { enter { core, _, _ in core.countRefusedCredential() } }
 
+    /// As in Apache, a client's failed TLS handshake also counts as a failed login, whatever its cause.
+    func countFailedHandshake() {
+        count { $0.failedHandshakes += 1 }
+        countRefusedCredential()
+    }
+
     /// Whether to log the reason for having no leader. A new reason is logged immediately, and an
     /// unchanged reason once a minute.
     func admitsNotice(of waiting: QuorumPeer.Waiting) -> Bool {

@@ -6,7 +6,7 @@ package enum AviaryVersion {
     /// Aviary's own version, also used for the package, the archive, the image and the chart.
     package static let number = "2.0.0"
     /// The ZooKeeper release whose protocol, file formats and responses Aviary is compatible with.
-    package static let compatible = "3.9.5"
+    package static let compatible = "3.10.0"
 }
 
 extension AviaryVersion {

@@ -16,6 +16,55 @@ struct `Settings outside of a zoo.cfg` {
             options: options, readFile: noFiles)
     }
 
+    @Test(arguments: ["SERVER_JVMFLAGS", "JAVA_TOOL_OPTIONS", "JAVA_OPTS"])
+    func `Java's restriction to IPv4 applies, unless the file lifts it`(variable: String) throws {
+        func isRestricted(by value: String, _ lines: String = "") throws -> Bool {
+            try parse(lines, environment: [variable: "-Djava.net.preferIPv4Stack=\(value)"])
+                .configuration.listensOnIPv4Only
+        }
+
+        #expect(try isRestricted(by: "true") && isRestricted(by: "TRUE"))
+        #expect(try !isRestricted(by: "false") && !isRestricted(by: "yes"))
+        #expect(try !isRestricted(by: "true", "listenOnIPv4Only=false"))
+    }
+
+    @Test(arguments: [
+        ("ssl.peer.trustStore.location", "secureClientPort=2281"),
+        ("ssl.truststore.location", "client.portUnification=true"),
+        ("ssl.quorum.newCheck", "admin.forceHttps=true"),
+        (
+            "metricsProvider.ssl.newCheck",
+            "metricsProvider.httpsPort=7443\nmetricsProvider.className=\(AdminConfiguration.prometheusProvider)"
+        ),
+    ])
+    func `an unknown key stops only a side with TLS, and its value is never shown`(key: String, use: String) throws {
+        let flag = "-Dzookeeper.\(key)=hunter2"
+        for (line, environment) in [
+            ("\(key)=hunter2", [:]), ("zookeeper.\(key)=hunter2", [:]), ("", ["JVMFLAGS": flag]),
+            ("", ["JAVA_TOOL_OPTIONS": flag]),
+        ] {
+            _ = try parse(line, environment: environment)
+            let error = try #require(throws: ConfigurationError.self) {
+                try parse("\(use)\n\(line)", environment: environment)
+            }
+            #expect(error.reason.contains(key) && !error.description.contains("hunter2"))
+        }
+    }
+
+    @Test func `a client's keys and the other side's unknown ones stop no server`() throws {
+        let known = "secureClientPort=2281\nssl.client.keyStore.location=a\nssl.hostnameVerification=true"
+        #expect(try parse(known).warnings.isEmpty)
+        #expect(try parse("\(known)\nssl.quorum.newCheck=true").warnings.map(\.isUnknownKey) == [true])
+    }
+
+    @Test func `Java's check for revocation is not dropped where TLS is on`() throws {
+        let environment = ["JVMFLAGS": "-Dcom.sun.net.ssl.checkRevocation=true"]
+        #expect(throws: ConfigurationError.self) { try parse("secureClientPort=2281", environment: environment) }
+        for lines in ["", "secureClientPort=2281\nssl.crlFile=a", "secureClientPort=2281\nssl.crl=false"] {
+            _ = try parse(lines, environment: environment)
+        }
+    }
+
     @Test(arguments: [
         ("enforce.auth.schemes=digest", "enforce.auth.enabled=true"),
         ("quorum.auth.kerberos.servicePrincipal=zk/_HOST", "quorum.auth.enableSasl=true"),

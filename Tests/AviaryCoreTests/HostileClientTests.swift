@@ -29,6 +29,23 @@ struct HostileClientTests {
         #expect(client.get("/")?.error == 0)
     }
 
+    @Test(arguments: [(3, 0, true), (2, 0, false), (0, 300, true), (0, 299, false)])
+    func `a multiRead may reach the configured limits, but not pass them`(
+        operations: Int, bytes: Int, isAnswered: Bool
+    ) throws {
+        let client = CoreHarness {
+            ($0.maximumMultiReadOperations, $0.maximumMultiReadDataBytes) = (operations, bytes)
+        }.client()
+        _ = client.create("/a", String(repeating: "x", count: 100))
+        let body = multi(3) { body, _ in
+            MultiHeader(type: OpCode.getData.rawValue, done: false, error: -1).write(to: &body)
+            body.writeRead("/a", watch: false)
+        }
+
+        let reply = try #require(client.ask(.multiRead) { $0.writeImmutableBuffer(body) })
+        #expect(reply.error == (isAnswered ? 0 : ZooKeeperError.badArguments.rawValue))
+    }
+
     /// The errors of many operations need room too.
     @Test(arguments: [20, 5000])
     func `a multi whose ACLs grow past what a log entry may hold is refused as a whole`(

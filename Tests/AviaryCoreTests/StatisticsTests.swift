@@ -135,4 +135,14 @@ struct StatisticsTests {
         let stat = harness.core.tree.stat(of: try #require(found))
         #expect(stat.ephemeralOwner == session.rawValue)
     }
+
+    @Test func `every answered request is counted by its kind, except for a write that fails`() {
+        let harness = CoreHarness()
+        let client = harness.client()
+        for _ in 0..<2 { _ = client.create("/a") }
+        for path in ["/a", "/missing"] { _ = client.get(path) }
+
+        let counts = harness.core.statistics.operations
+        #expect([counts[.createSession], counts[.create], counts[.getData], counts.total] == [1, 1, 2, 4])
+    }
 }

@@ -63,10 +63,10 @@ struct ServerTests {
         let directory = try TemporaryDirectory()
         try await withServer(in: directory.path) { server in
             for (word, beginning) in [
-                ("ruok", "imok"), ("isro", "rw"), ("srvr", "Zookeeper version: 3.9.5-"),
+                ("ruok", "imok"), ("isro", "rw"), ("srvr", "Zookeeper version: 3.10.0-"),
                 ("conf", "clientPort=\(server.port)\n"), ("wchs", "0 connections watching 0 paths"),
                 ("dump", "SessionTracker dump:\nSession Sets (0)/(0):\n"),
-                ("mntr", "zk_version\t3.9.5-"), ("envi", "Environment:\n"),
+                ("mntr", "zk_version\t3.10.0-"), ("envi", "Environment:\n"),
             ] {
                 let socket = try RawSocket(port: server.port)
                 socket.send(ByteBuffer(string: word))

@@ -59,7 +59,9 @@ package struct CertificateChecks: Sendable {
     }
 
     private func missingTrust(in context: TLSContext) -> [TLSFinding] {
-        guard context.settings.clientCertificate != .none, context.settings.trustStore == nil else {
+        guard context.settings.clientCertificate != .none,
+            context.settings.trustStore(as: .server) == nil
+        else {
             return []
         }
         return [
@@ -104,6 +106,7 @@ package struct CertificateChecks: Sendable {
 extension TLSContext {
     /// A CA that the members trust and that also issues certificates to non-members.
     package func authorityOfOthers(_ clients: TLSContext?) -> String? {
-        settings.trustStore == nil ? "every public CA" : clients.flatMap(authority(sharedWith:))
+        settings.trustStore(as: .server) == nil
+            ? "every public CA" : clients.flatMap(authority(sharedWith:))
     }
 }

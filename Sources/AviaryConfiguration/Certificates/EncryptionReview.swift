@@ -74,6 +74,12 @@ package struct EncryptionReview: Sendable {
             let hosts = own.hosts.hostList
             add(side, .right, "\(file.path): \(own.name), for \(hosts); expires \(own.lastDay)")
         }
+        if side == .members, let file = context.settings.clientKeyStore {
+            add(side, .right, "\(file.path) is presented to the members that this one connects to")
+        }
+        if let file = context.settings.serverTrustStore {
+            add(side, .right, "\(file.path) verifies those who connect to this server")
+        }
         let checks = CertificateChecks(configuration, side, clients: clients)
         let all = checks.findings(of: context) + context.remarks
         if side == .members ? encryption.sslQuorum : context.settings.clientCertificate == .need {
@@ -94,7 +100,8 @@ package struct EncryptionReview: Sendable {
     private mutating func addMissingUse(_ side: TLSSide) {
         let key = "\(side.prefix)keyStore.location"
         let use = side == .clients ? "secureClientPort=2281" : "sslQuorum=true"
-        if configuration.encryption[side].keyStoreLocation != nil, configuration.adminKeys != side {
+        if configuration.encryption[side].keyStore.location != nil, configuration.adminKeys != side
+        {
             add(side, .wrong, "\(key) is set, and nothing uses it: TLS needs \(use) too")
         } else {
             let way =
@@ -143,7 +150,7 @@ package struct EncryptionReview: Sendable {
         if encryption.secureClientPort >= 0, !keys.contains("serverCnxnFactory") {
             add(
                 .clients, .apache,
-                "Apache would not start with secureClientPort alone; it needs serverCnxnFactory="
+                "Apache before 3.10 would not start with secureClientPort alone; it needs serverCnxnFactory="
                     + "org.apache.zookeeper.server.NettyServerCnxnFactory")
         }
     }

@@ -10,7 +10,7 @@ extension TLSContext {
         _ logger: Logger, adjust: (inout TLSSettings) -> Void = { _ in }
     ) throws(LaunchError) {
         let key = "\(side.prefix)keyStore.location"
-        if configuration.encryption[side].keyStoreLocation == nil {
+        if configuration.encryption[side].keyStore.location == nil {
             let use =
                 switch side {
                 case .clients:

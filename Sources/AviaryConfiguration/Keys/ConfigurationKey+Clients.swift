@@ -86,6 +86,15 @@ extension ConfigurationKey {
             "How many connections there may be in all; 0: as many as the system allows.",
             example: "1000")
         ConfigurationKey(
+            "multiRead.maxOps", .limit(\.core.maximumMultiReadOperations, of: "operations"),
+            "How many reads one `multiRead` may contain; 0: no limit.", example: "1000",
+            note: "Apache's default is 1000.")
+        ConfigurationKey(
+            "multiRead.maxResponseBytes",
+            .number(\.core.maximumMultiReadDataBytes, in: Int(Int32.min)...Int.max, of: "bytes"),
+            "How much data one `multiRead` may return; 0: [as memory allows](applications.md#large-reads).",
+            example: "67108864", note: "Apache's default is 64 MiB.")
+        ConfigurationKey(
             "globalOutstandingLimit", .number(\.core.globalOutstandingLimit, of: "requests"),
             "With more requests in progress, clients that wait for an answer are not read.")
         ConfigurationKey(

@@ -118,7 +118,7 @@ extension ConfigurationKey {
             "znode.container.maxNeverUsedIntervalMs",
             .number(\.core.containerNeverUsedMilliseconds, of: "milliseconds"),
             "After how long a container that never had a child is deleted; 0: never.",
-            example: "300000")
+            example: "300000", note: "The default of ZooKeeper 3.10 is 300000.")
         ConfigurationKey(
             "emulate353TTLNodes", .none("nodes with a time to live have one format here"),
             "Whether TTL nodes have the format of ZooKeeper 3.5.3.",

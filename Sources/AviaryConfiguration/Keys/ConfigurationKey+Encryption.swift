@@ -6,7 +6,9 @@ extension ConfigurationKey {
     static let memberEncryption = encryption.filter(\.isForMembers) + memberSASL
 
     private static let encryption =
-        ports + TLSSide.zooKeeper.flatMap { sharedKeys(of: $0) + checks(of: $0) } + oneSided
+        ports
+        + TLSSide.zooKeeper.flatMap { sharedKeys(of: $0) + storesByRole(of: $0) + checks(of: $0) }
+        + oneSided
 
     private var isForMembers: Bool {
         name.hasPrefix(TLSSide.members.prefix) || name.hasPrefix("sslQuorum")
@@ -74,38 +76,81 @@ extension ConfigurationKey {
     @KeyList private static func stores(of side: TLSSide) -> [ConfigurationKey] {
         let prefix = side.prefix
         ConfigurationKey(
-            "\(prefix)keyStore.location", .optionalText(\.encryption[side].keyStoreLocation),
+            "\(prefix)keyStore.location", .optionalText(\.encryption[side].keyStore.location),
             "A file with this server's certificate and private key: PEM, JKS or PKCS #12.",
             example: "server.pem", note: "Relative to the working directory, or to `zoo.cfg`.")
         ConfigurationKey(
-            "\(prefix)keyStore.keyLocation", .optionalText(\.encryption[side].keyLocation),
+            "\(prefix)keyStore.keyLocation", .optionalText(\.encryption[side].keyStore.keyLocation),
             "A PEM file with the private key, if it is not with the certificate.",
             default: "NAME.key beside NAME.crt", example: "privkey.pem", note: "Aviary's own key.")
         ConfigurationKey(
-            "\(prefix)keyStore.password", .secret(\.encryption[side].keyStorePassword),
+            "\(prefix)keyStore.password", .secret(\.encryption[side].keyStore.password),
             "Its password.", example: "secret")
         ConfigurationKey(
             "\(prefix)keyStore.passwordPath",
-            .optionalText(\.encryption[side].keyStorePasswordPath),
+            .optionalText(\.encryption[side].keyStore.passwordPath),
             "A file with the password, which overrides `keyStore.password`.",
             example: "/etc/zookeeper/password")
         ConfigurationKey(
             "\(prefix)keyStore.type", .silent, "Its format, which is detected from the content.")
         ConfigurationKey(
-            "\(prefix)trustStore.location", .optionalText(\.encryption[side].trustStoreLocation),
+            "\(prefix)trustStore.location", .optionalText(\.encryption[side].trustStore.location),
             "A file with the CAs, or the certificates themselves, that are trusted: PEM, DER, PKCS #7, "
                 + "JKS or PKCS #12.",
             default: side == .members ? "the system's CAs" : "none", example: "ca.pem")
         ConfigurationKey(
-            "\(prefix)trustStore.password", .secret(\.encryption[side].trustStorePassword),
+            "\(prefix)trustStore.password", .secret(\.encryption[side].trustStore.password),
             "Its password.", example: "secret")
         ConfigurationKey(
             "\(prefix)trustStore.passwordPath",
-            .optionalText(\.encryption[side].trustStorePasswordPath),
+            .optionalText(\.encryption[side].trustStore.passwordPath),
             "A file with the password, which overrides `trustStore.password`.",
             example: "/etc/zookeeper/password")
         ConfigurationKey(
             "\(prefix)trustStore.type", .silent, "Its format, which is detected from the content.")
+    }
+
+    /// The stores that take the place of the two above in one role.
+    ///
+    /// Source: X509Util, ZooKeeper 3.10.0.
+    private static func storesByRole(of side: TLSSide) -> [ConfigurationKey] {
+        let own = clientKeyStore(of: side)
+        // A server never connects to a client port.
+        let unused = own.map { ConfigurationKey($0.name, .silent, "A setting of clients.") }
+        return serverTrustStore(of: side) + (side == .members ? own : unused)
+    }
+
+    @KeyList private static func serverTrustStore(of side: TLSSide) -> [ConfigurationKey] {
+        let prefix = "\(side.prefix)server.trustStore."
+        ConfigurationKey(
+            "\(prefix)location", .optionalText(\.encryption[side].serverTrustStore.location),
+            "The CAs with which this server verifies those who connect to it.",
+            default: "as `trustStore`", example: "callers-ca.pem")
+        ConfigurationKey(
+            "\(prefix)password", .secret(\.encryption[side].serverTrustStore.password),
+            "Its password.", example: "secret")
+        ConfigurationKey(
+            "\(prefix)passwordPath",
+            .optionalText(\.encryption[side].serverTrustStore.passwordPath),
+            "A file with that password.", example: "/etc/zookeeper/password")
+        ConfigurationKey(
+            "\(prefix)type", .silent, "Its format, which is detected from the content.")
+    }
+
+    @KeyList private static func clientKeyStore(of side: TLSSide) -> [ConfigurationKey] {
+        let prefix = "\(side.prefix)client.keyStore."
+        ConfigurationKey(
+            "\(prefix)location", .optionalText(\.encryption[side].clientKeyStore.location),
+            "The certificate and private key with which this server connects to others.",
+            default: "as `keyStore`", example: "caller.pem")
+        ConfigurationKey(
+            "\(prefix)password", .secret(\.encryption[side].clientKeyStore.password),
+            "Its password.", example: "secret")
+        ConfigurationKey(
+            "\(prefix)passwordPath", .optionalText(\.encryption[side].clientKeyStore.passwordPath),
+            "A file with that password.", example: "/etc/zookeeper/password")
+        ConfigurationKey(
+            "\(prefix)type", .silent, "Its format, which is detected from the content.")
     }
 
     @KeyList private static func handshake(of side: TLSSide) -> [ConfigurationKey] {

@@ -93,9 +93,11 @@ package struct JVMFlags {
     }
 
     /// Settings that apply only if they weaken no protection, because an upgrade must not do that:
-    /// Debian's `JAVA_OPTS`, and those of `include`.
+    /// Debian's `JAVA_OPTS`, those of `include`, and the restriction to IPv4 in any variable.
     var unconfirmedEntries: [PropertiesText.Entry] {
-        included + (assigned["JAVA_OPTS"] == nil ? [] : entries(from: ["JAVA_OPTS"]))
+        entries(from: JavaOptions.ignoredVariables).filter { $0.key == JavaOptions.ipv4Key }
+            + included
+            + (assigned["JAVA_OPTS"] == nil ? [] : entries(from: ["JAVA_OPTS"]))
     }
 
     /// All settings that do not simply apply.

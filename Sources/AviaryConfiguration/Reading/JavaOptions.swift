@@ -12,9 +12,17 @@ enum JavaOptions {
         "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS", "JAVA_OPTS", "EXTRA_ARGS",
     ]
 
+    /// With this property, Java opens no IPv6 socket.
+    static let ipv4Property = "java.net.preferIPv4Stack"
+    static let ipv4Key = "listenOnIPv4Only"
+
     static func entries(in flags: String, source: String) -> [PropertiesText.Entry] {
         let literal = flags.split(whereSeparator: \.isWhitespace)
         return properties(in: flags).compactMap { name, value in
+            if name == ipv4Property {
+                return PropertiesText.Entry(
+                    key: ipv4Key, value: "\(value.lowercased() == "true")", line: 0, source: source)
+            }
             guard let key = key(of: name) else { return nil }
             // A shell passes the quotes in a variable on to Java, where they keep these switches off.
             let isQuoted =
@@ -32,7 +40,9 @@ enum JavaOptions {
         let known = String(flag.prefix { $0 != ShellScript.unknown })
         if "-D".hasPrefix(known) || argumentFile(in: flag) != nil { return "some flags" }
         guard let name = properties(in: known).first?.name else { return nil }
-        if key(of: name).map(ConfigurationKey.protects) == true { return name }
+        if name == ipv4Property || key(of: name).map(ConfigurationKey.protects) == true {
+            return name
+        }
         // Whether the rest of the property's name is unknown.
         let isOpen = known != flag && !known.contains("=")
         let mayProtect = ["zookeeper.", "java.security."].contains {

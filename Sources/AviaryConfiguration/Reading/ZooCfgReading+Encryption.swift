@@ -23,7 +23,7 @@ extension ZooCfgReading {
                 (side == .clients ? encryption.isUsedByClients : encryption.isUsedByMembers)
                 || configuration.adminKeys == side
             let key = "\(side.prefix)keyStore.location"
-            if !isUsed && encryption[side].keyStoreLocation != nil && lines[key] != nil {
+            if !isUsed && encryption[side].keyStore.location != nil && lines[key] != nil {
                 let missing = side == .clients ? "secureClientPort=2281" : "sslQuorum=true"
                 warn(key, "has no effect without a line such as \(missing)")
             }
@@ -37,7 +37,7 @@ extension ZooCfgReading {
                 configuration.admin.metricsPort = -1
             }
             warnAboutSuites(of: .metrics)
-        } else if configuration.encryption.metrics.keyStoreLocation != nil {
+        } else if configuration.encryption.metrics.keyStore.location != nil {
             warn(
                 "metricsProvider.ssl.keyStore.location",
                 "has no effect without a line such as metricsProvider.httpsPort=7443")

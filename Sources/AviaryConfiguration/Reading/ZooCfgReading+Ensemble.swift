@@ -333,7 +333,7 @@ extension ZooCfgReading {
             against: listed, of: own)
         // A committed member line can only be corrected by a reconfiguration, so warn about the
         // missing key store instead of refusing to start.
-        if members.version.counter > 0, keys.clients.keyStoreLocation == nil {
+        if members.version.counter > 0, keys.clients.keyStore.location == nil {
             return warn(
                 "ssl.keyStore.location",
                 "is not set, so the secure client port in the line server.\(own.id) stays closed")

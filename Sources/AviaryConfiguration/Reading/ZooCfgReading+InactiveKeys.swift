@@ -60,6 +60,40 @@ extension ZooCfgReading {
         }
     }
 
+    /// Rejects an unknown key that may decide who is admitted.
+    ///
+    /// - Parameter ignored: the settings in variables that Aviary otherwise ignores.
+    func checkUnknownTLSKeys(also ignored: [PropertiesText.Entry]) throws(ConfigurationError) {
+        let entries = configuration.origins.entries + ignored
+        guard var entry = entries.first(where: { configuration.mustNotIgnore($0.key) }) else {
+            return
+        }
+
+        // The key may be a misspelled password's.
+        entry.value = ""
+        let meant = ConfigurationKey.name(meantBy: String(entry.key.trimmingPrefix("zookeeper.")))
+        let advice =
+            meant.map { "write \($0)" } ?? "correct it, or remove it if it has no such effect"
+        throw refusal(entry, "is not a key of zoo.cfg, and may decide who is admitted; \(advice)")
+    }
+
+    /// Rejects `-Dcom.sun.net.ssl.checkRevocation=true`, with which Apache fetches revocation lists.
+    ///
+    /// Source: X509Util.buildX509TrustManager, ZooKeeper 3.10.0.
+    func checkJavaRevocation() throws(ConfigurationError) {
+        let property = "com.sun.net.ssl.checkRevocation"
+        guard configuration.security.javaProperties.exposed[property]?.lowercased() == "true",
+            let side = TLSSide.zooKeeper.first(where: {
+                configuration.usesTLS($0) && configuration.encryption[$0].crlFile == nil
+                    && configuration.origins["\($0.prefix)crl"] == nil
+            })
+        else { return }
+        throw ConfigurationError(
+            file: file, line: nil,
+            reason: "-D\(property) is ignored, so revoked certificates would be admitted; put the "
+                + "revocation lists into \(side.prefix)crlFile, or set \(side.prefix)crl=false")
+    }
+
     /// Rejects `-Djavax.net.ssl.trustStore` if the members have no trust store of their own. In
     /// Apache's server that flag restricts the trusted CAs; Aviary ignores it, and would trust
     /// every public CA.
@@ -67,7 +101,7 @@ extension ZooCfgReading {
         let property = "javax.net.ssl.trustStore"
         guard configuration.security.javaProperties.exposed[property] != nil,
             configuration.ensemble != nil, configuration.encryption.isUsedByMembers,
-            configuration.encryption.members.trustStoreLocation == nil
+            configuration.encryption.members.trustStore.location == nil
         else { return }
         throw ConfigurationError(
             file: file, line: nil,

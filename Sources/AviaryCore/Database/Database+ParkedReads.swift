@@ -134,6 +134,7 @@ extension Database {
             do throws(WireError) {
                 let header = try RequestHeader(from: &reader)
                 if header.type == OpCode.closeSession.rawValue {
+                    context.statistics.operations.add(.closeSession)
                     connections[slot].writeReply(
                         header.xid, tree.lastProcessedZxid, to: &reply, &context)
                     connections.close(slot, .sessionOver, &context)

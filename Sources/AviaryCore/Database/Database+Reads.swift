@@ -12,6 +12,7 @@ extension Database {
         let body = source
         var reader = body
         let code = OpCode(rawValue: header.type) ?? .error
+        context.statistics.operations.add(code)
         if code == .setWatches || code == .setWatches2 {
             answerSetWatches(header, reader, code, on: slot, reply: &reply, &connections, &context)
             return
@@ -78,7 +79,8 @@ extension Database {
             reply.writeInteger(Int32(0))
         case .checkWatches, .removeWatches:
             let request = try WatchRequest(request: &reader)
-            try findWatches(request, removing: code == .removeWatches, on: slot)
+            try findWatches(
+                request, removing: code == .removeWatches, on: slot, &connections, &context)
         case .whoAmI: writeIdentities(of: slot, to: &reply, &connections)
         case .filteredList, .listWithStatAndData:
             try writeList(code, &reader, on: slot, to: &reply, &connections, &context)
@@ -181,8 +183,15 @@ extension Database {
         _ request: MultiRequest, on slot: UInt32, to reply: inout ByteBuffer,
         _ connections: inout ConnectionTable, _ context: inout StepContext
     ) throws(ZooKeeperError) {
+        let maximumOperations = context.settings.maximumMultiReadOperations
+        if maximumOperations > 0, request.operations.count > maximumOperations {
+            throw Self.replyTooLarge
+        }
+
         var error: ZooKeeperError?
         let (start, limit) = (reply.writerIndex, multiReadLimitBytes(&connections, &context))
+        let maximumDataBytes = context.settings.maximumMultiReadDataBytes
+        var dataBytes = 0
         for operation in request.operations {
             guard operation.isRead else {
                 error = .marshallingError
@@ -196,10 +205,27 @@ extension Database {
                 break
             }
             context.turnWork += 1
+            let before = reply.writerIndex
             writeRead(operation, on: slot, to: &reply, &connections, &context)
+
+            dataBytes += Self.dataBytes(ofResult: reply.writerIndex - before, operation.opCode)
+            if maximumDataBytes > 0, dataBytes > maximumDataBytes {
+                reply.moveWriterIndex(to: start)
+                error = Self.replyTooLarge
+                break
+            }
         }
         MultiHeader.end.write(to: &reply)
         if let error { throw error }
+    }
+
+    /// What `multiRead.maxResponseBytes` counts of a result: a node's data, or the names of its
+    /// children with their lengths.
+    ///
+    /// Source: FinalRequestProcessor.processRequest, ZooKeeper 3.10.0.
+    private static func dataBytes(ofResult byteCount: Int, _ code: OpCode) -> Int {
+        let headerAndLength = 9 + 4
+        return max(0, byteCount - headerAndLength - (code == .getData ? Stat.byteCount : 0))
     }
 
     private mutating func writeRead(

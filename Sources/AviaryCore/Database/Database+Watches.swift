@@ -71,7 +71,9 @@ extension Database {
 
     /// Handles checkWatches and removeWatches.
     mutating func findWatches(
-        _ request: WatchRequest, removing: Bool, on slot: UInt32
+        _ request: WatchRequest, removing: Bool, on slot: UInt32,
+        _ connections: inout ConnectionTable,
+        _ context: inout StepContext
     ) throws(ZooKeeperError) {
         let wanted: WatchModes
         switch request.type {
@@ -83,13 +85,30 @@ extension Database {
         default: throw .marshallingError
         }
         let path = request.path.bytes
-        if watches.modes(at: path.raw, slot: slot).isDisjoint(with: wanted) { throw .noWatcher }
+        let held = watches.modes(at: path.raw, slot: slot).intersection(wanted)
+        if held.isEmpty { throw .noWatcher }
         if removing { watches.remove(wanted, at: path.raw, slot: slot) }
+
+        // That a one-time watch is still there would show that the node has not changed.
+        if held.isSubset(of: [.data, .child]), let id = tree.find(path.raw),
+            !mayRead(id, on: slot, &connections, &context)
+        {
+            throw .noWatcher
+        }
+    }
+
+    private mutating func mayRead(
+        _ id: NodeID, on slot: UInt32, _ connections: inout ConnectionTable,
+        _ context: inout StepContext
+    ) -> Bool {
+        tree.aclID(of: id) == .openToAll
+            || (try? checkAccess(to: id, .read, on: slot, &connections, &context)) != nil
     }
 
     /// Re-registers watches after a reconnect, and immediately sends the events that were missed.
     ///
-    /// Source: DataTree.setWatches, ZooKeeper 3.9.5.
+    /// Source: DataTree.setWatches, ZooKeeper 3.10.0. Deviation: there, a watch whose event the ACL
+    /// withholds is dropped. Here it is set, so that nothing shows when the node last changed.
     mutating func answerSetWatches(
         _ header: RequestHeader, _ source: consuming JuteReader, _ code: OpCode, on slot: UInt32,
         reply: inout ByteBuffer, _ connections: inout ConnectionTable, _ context: inout StepContext
@@ -118,7 +137,10 @@ extension Database {
             _ paths: [Path], _ mode: WatchModes, missed: (StatPersisted?) -> WatchEventType?
         ) {
             for path in paths {
-                if let type = missed(tree.find(path).map { tree.persistedStat(of: $0) }) {
+                let id = tree.find(path)
+                if let type = missed(id.map { tree.persistedStat(of: $0) }),
+                    id.map({ mayRead($0, on: slot, &connections, &context) }) != false
+                {
                     Self.writeNotification(type, path.bytes.raw, .none, to: &reply)
                 } else {
                     arm(path.bytes.raw, mode, on: slot, &connections, &context)

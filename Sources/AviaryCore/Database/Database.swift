@@ -52,6 +52,7 @@ struct Database: ~Copyable, Sendable {
 
     mutating func replace(_ next: consuming DataTree) {
         swap(&next.writes, &tree.writes)
+        next.ttlNodes = tree.ttlNodes
         next.nodes.retiredBytes = tree.nodes.retiredBytes + tree.memoryBytes
         tree = next
         isLoaded = true

@@ -9,6 +9,9 @@ extension ServerCore {
         _ caller: InFlight.Caller, _ header: TxnHeader, _ result: OperationResult,
         of record: borrowing CommittedRecord
     ) {
+        if header.type != .error, caller.connection != nil {
+            context.statistics.operations.add(caller.request)
+        }
         if header.type == .createSession {
             return complete(caller, header.zxid, path: { _ in }, body: { _, _, _ in })
         }
@@ -32,6 +35,7 @@ extension ServerCore {
 
     mutating func completeSync(of path: ByteString?, for caller: InFlight.Caller) {
         let bytes = path?.bytes ?? []
+        context.statistics.operations.add(.sync)
         complete(caller, tree.lastProcessedZxid) {
             RequestLabel.copy(bytes.raw, to: &$0)
         } body: { core, reply, slot in

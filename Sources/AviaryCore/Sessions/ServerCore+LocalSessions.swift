@@ -21,6 +21,7 @@ extension ServerCore {
             // The session ends in request order, after the replies to earlier requests.
             connections[slot].phase = .ending
             if connections[slot].flow.waiting.isEmpty {
+                context.statistics.operations.add(.closeSession)
                 connections[slot].writeReply(
                     header.xid, tree.lastProcessedZxid, to: &reply, &context)
                 sessionEnded(connections[slot].session)

@@ -158,6 +158,7 @@ struct SessionLifecycle: ~Copyable, Sendable {
                 owner: .connection(connections[slot].id), isLocal: isLocal, at: context.now)
         }
         guard isLocal else { return .create(id) }
+        context.statistics.operations.add(.createSession)
         establish(on: slot, reply: &reply, &connections, &context)
         return .finished
     }

@@ -206,6 +206,7 @@ extension DataTree {
         countQuota(ofCreated: path, bytes: dataLength)
         noteSettings(at: path)
         writes.add(path, bytes: dataLength)
+        if type == .createTTL { ttlNodes.created += 1 }
         events.add(.nodeCreated, at: path, acl: acl)
         events.add(
             .nodeChildrenChanged, atParentOf: path, parentLength: parentLength,
@@ -448,6 +449,7 @@ extension DataTree {
             tenantEphemerals.count(-1, at: path, of: session)
         } else if owner != .none {
             reapableCount -= 1
+            if !owner.isContainer { ttlNodes.deleted += 1 }
         }
         if !busyParents.isEmpty { busyParents.remove(id) }
         acls.release(acl)

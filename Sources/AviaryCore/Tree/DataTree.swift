@@ -31,6 +31,8 @@ package struct DataTree: ~Copyable, Sendable {
     var childOrder = ChildOrder()
     /// Write traffic since this server started.
     package internal(set) var writes = NamespaceTraffic()
+    /// The TTL nodes that transactions have created and deleted since then.
+    package internal(set) var ttlNodes = (created: 0, deleted: 0)
     /// The timeouts, in milliseconds, of the sessions that are open as of `lastProcessedZxid`.
     package internal(set) var sessions: [SessionID: Int32] = [:]
     package internal(set) var lastProcessedZxid = Zxid.zero

@@ -58,6 +58,7 @@ extension ServerCore {
     package mutating func resetStatistics() {
         context.statistics = Statistics()
         database.tree.writes = NamespaceTraffic()
+        database.tree.ttlNodes = (0, 0)
         peer.resetStatistics()
     }
 

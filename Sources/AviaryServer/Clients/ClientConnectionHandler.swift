@@ -127,8 +127,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             driver.secured(id, certificate: certificate)
         case .failure(let failure):
             let remote = RemoteAddress(context.channel.remoteAddress)
-            driver.count { $0.failedHandshakes += 1 }
-            if failure.isRefusal { driver.countRefusedCredential() }
+            driver.countFailedHandshake()
             driver.report("TLS handshake", of: remote, "\(remote.host) \(failure)")
         }
     }

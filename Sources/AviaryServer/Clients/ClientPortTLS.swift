@@ -75,7 +75,7 @@ struct ClientPortTLS: Sendable {
     func refuse(_ byte: UInt8, on channel: any Channel, _ driver: ServerDriver) -> Bool {
         let remote = RemoteAddress(channel.remoteAddress)
         let port = channel.localAddress?.port ?? 0
-        driver.count { $0.failedHandshakes += 1 }
+        driver.countFailedHandshake()
 
         // A four letter word starts with a letter, whereas a ZooKeeper handshake starts with the
         // high byte of a small frame length.

@@ -154,13 +154,15 @@ package struct ConfigurationText: Sendable {
     }
 
     /// Apache's JVM heap keys: `free` is resident but unused memory, `max` is the memory limit, and
-    /// `total` is all resident memory.
+    /// `total` is all resident memory. ZooKeeper 3.10 has renamed them from `os.` to `jvm.`.
     private var memory: [(String, String)] {
         guard let (idle, used) = Memory.idle else { return [] }
-        return [
-            ("os.memory.free", "\(idle >> 20)MB"),
-            ("os.memory.max", "\(configuration.core.effectiveMemoryLimit >> 20)MB"),
-            ("os.memory.total", "\((idle + used) >> 20)MB"),
+        let sizes = [
+            ("free", idle), ("max", configuration.core.effectiveMemoryLimit),
+            ("total", idle + used),
         ]
+        return ["os", "jvm"].flatMap { prefix in
+            sizes.map { ("\(prefix).memory.\($0)", "\($1 >> 20)MB") }
+        }
     }
 }

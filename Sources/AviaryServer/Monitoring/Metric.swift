@@ -19,10 +19,17 @@ package struct Metric: Sendable {
     /// The namespace, tenant or learner id that the value applies to.
     let key: String?
     let value: Value
+
+    fileprivate var isApacheGauge: Bool {
+        switch value {
+        case .text, .gauge, .fraction:
+            key == nil && !MetricHelp.own.contains(name) && !MetricHelp.forDoctor.contains(name)
+        case .counter, .summary, .distribution: false
+        }
+    }
 }
 
-/// The metrics of a server, in `mntr` order. The most used metrics come first, because some scripts
-/// read no more than 2,048 bytes.
+/// The metrics of a server, in `mntr` order.
 package struct Metrics: Sendable {
     private(set) var list: [Metric] = []
 
@@ -46,6 +53,11 @@ package struct Metrics: Sendable {
 
     mutating func distribution(_ name: String, _ value: Distribution, of key: String? = nil) {
         add(name, .distribution(value), of: key)
+    }
+
+    /// Some monitors, such as collectd and ZooKeeper's own Nagios check, read only the first 2,048 bytes.
+    mutating func putApacheGaugesFirst() {
+        list = list.filter(\.isApacheGauge) + list.filter { !$0.isApacheGauge }
     }
 
     package func filter(_ isIncluded: (Metric) -> Bool) -> Metrics {

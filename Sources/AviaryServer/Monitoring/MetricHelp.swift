@@ -25,9 +25,13 @@ enum MetricHelp {
 
     /// Metrics that appear only in `mntr`, for the doctor or for collectors that expect them.
     /// Prometheus has the latter under other names.
-    static let onlyInWords: Set<String> = [
-        "followers", "fsync_threshold_exceed_count", "disk_free_bytes", "disk_size_bytes",
-        "memory_resident_bytes", "tls_crl_bytes", "tls_crl_missing_entries", "leader_id",
+    static let onlyInWords = forDoctor.union([
+        "followers", "fsync_threshold_exceed_count", "leader_id",
+    ])
+
+    static let forDoctor: Set<String> = [
+        "disk_free_bytes", "disk_size_bytes",
+        "memory_resident_bytes", "tls_crl_bytes", "tls_crl_missing_entries",
         "possible_data_loss_after_zxid", "memory_tree_limit_server_id",
         "keeper_extensions_missing_server_id", "backup_end_timestamp_seconds", "backup_lag_seconds",
         "root_open", "root_locked", "large_responses_total", "large_proposals_total",
@@ -43,13 +47,16 @@ enum MetricHelp {
     ]
 
     static func text(of name: String) -> String {
-        texts[name] ?? "Does not apply to Aviary; kept for compatibility."
+        if let text = texts[name] { return text }
+        return name.hasPrefix("op_count_")
+            ? "Requests of this kind that were answered."
+            : "Does not apply to Aviary; kept for compatibility."
     }
 
     private static let texts: [String: String] = [
         "ack_latency": "Time from a proposal to a member's acknowledgement, in ms.",
         "approximate_data_size": "Bytes of all paths and data.",
-        "auth_failed_count": "Authentications that failed.",
+        "auth_failed_count": "Authentications and TLS handshakes that failed.",
         "avg_latency": "Mean time from a request to its reply, in ms.",
         "bytes_received_count": "Bytes that clients have sent.",
         "cnxn_closed_without_zk_server_running":
@@ -157,6 +164,7 @@ enum MetricHelp {
         "num_alive_connections": "Connections of clients.",
         "observer_sync_time": "Time from an election to an observer that serves, in ms.",
         "open_file_descriptor_count": "Open file descriptors.",
+        "op_count_total": "Requests that were answered, except for writes that failed.",
         "outstanding_requests": "Requests that wait for their replies.",
         "outstanding_tls_handshake": "TLS handshakes of clients under way.",
         "packets_received": "Requests since the last reset.",
@@ -242,6 +250,8 @@ enum MetricHelp {
         "audit_lines_dropped": "Audit lines that could not be written since the start.",
         "tls_handshake_exceeded":
             "How often clients had to wait because of netty.server.outstandingHandshake.limit.",
+        "ttl_node_created_count": "TTL nodes that were created.",
+        "ttl_node_deleted_count": "TTL nodes that were deleted.",
         "unavailable_time": "Time from the end of one role to serving in the next, in ms.",
         "unrecoverable_error_count": "Failed attempts to write the log, as on a full disk.",
         "unsuccessful_handshake": "Clients whose TLS handshake failed.",

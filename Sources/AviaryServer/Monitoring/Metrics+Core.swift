@@ -44,6 +44,10 @@ extension Metrics {
         gauge("standard_response_max_bytes", s.maximumStandardResponseBytes)
         gauge("auth_failed_count", s.authFailures)
         addCounters(s)
+        counter("ttl_node_created_count", core.tree.ttlNodes.created)
+        counter("ttl_node_deleted_count", core.tree.ttlNodes.deleted)
+        counter("op_count_total", s.operations.total)
+        for kind in OperationCounts.Kind.allCases { counter(kind.metricName, s.operations[kind]) }
         for reason in HoldFailure.allCases {
             counter(
                 "election_disconnects_total", s.connectionsClosedByElections[reason] ?? 0,
@@ -178,5 +182,17 @@ extension Metrics {
         for (name, bytes) in core.tree.writes.all {
             summary("write_per_namespace", bytes, of: "\(name)")
         }
+    }
+}
+
+extension OperationCounts.Kind {
+    /// For example, `op_count_get_acl`.
+    var metricName: String {
+        Self.metricNames[rawValue]
+    }
+
+    private static let metricNames = allCases.map { kind in
+        let name = "\(kind)".replacing("ACL", with: "Acl")
+        return "op_count_" + name.map { $0.isUppercase ? "_\($0.lowercased())" : "\($0)" }.joined()
     }
 }

@@ -16,7 +16,6 @@ extension Metrics {
         let files = (open: OwnProcess.openFileCount, limit: OwnProcess.fileLimit)
         let now = driver.enter { core, _, now in
             text("server_state", core.mode.rawValue)
-            // Early, because collectd reads only the start of the answer.
             gauge("open_file_descriptor_count", files.open)
             gauge("max_file_descriptor_count", files.limit)
             add(core)
@@ -69,6 +68,7 @@ extension Metrics {
         distribution("jvm_pause_time_ms", driver.pauses)
         driver.enter { core, _, _ in addNamespaces(core) }
         addIdle()
+        putApacheGaugesFirst()
     }
 
     private mutating func addForDoctor(_ core: borrowing ServerCore) {

@@ -2,8 +2,9 @@ import Zab
 
 /// The Prometheus exposition text, with the same names, types and meanings as Apache's.
 ///
-/// Source: PrometheusMetricsProvider, ZooKeeper 3.9.5, with the Prometheus client 0.9.0; its format is
-/// "text/plain; version=0.0.4".
+/// Source: PrometheusMetricsProvider, ZooKeeper 3.9.5 and 3.10.0; the format is "text/plain;
+/// version=0.0.4". 3.10 has renamed the counters, and replaced the quantile 0.9 with 0.95. Both forms
+/// are served, so that the dashboards of either release work.
 struct PrometheusText {
     enum Kind: String, Sendable {
         case counter, gauge, summary, histogram
@@ -51,10 +52,13 @@ struct PrometheusText {
             guard let metrics = families[name], let kind = metrics[0].metric.value.kind,
                 isServing || kind != .gauge || MetricHelp.own.contains(name)
             else { continue }
-            add(name, kind, metrics)
+            for exposed in Self.exposedNames(of: name, kind) { add(exposed, kind, metrics) }
         }
-        for (name, kind) in MetricHelp.keyed where families[name] == nil {
-            if isServing || kind != .gauge { begin(name, kind, MetricHelp.text(of: name)) }
+        for (name, kind) in MetricHelp.keyed
+        where families[name] == nil && (isServing || kind != .gauge) {
+            for exposed in Self.exposedNames(of: name, kind) {
+                begin(exposed, kind, MetricHelp.text(of: name))
+            }
         }
         for family in own {
             begin(family.name, family.kind, family.help)
@@ -62,10 +66,17 @@ struct PrometheusText {
         }
     }
 
+    private static func exposedNames(of name: String, _ kind: Kind) -> [String] {
+        if MetricHelp.own.contains(name) { return ["aviary_\(name)"] }
+        guard kind == .counter, !name.hasSuffix("_total") else { return [name] }
+
+        let isNew = ["op_count_", "ttl_node_"].contains(where: name.hasPrefix)
+        return (isNew ? [] : [name]) + ["\(name)_total"]
+    }
+
     private mutating func add(
         _ name: String, _ kind: Kind, _ metrics: [(metric: Metric, earlier: Distribution?)]
     ) {
-        let name = MetricHelp.own.contains(name) ? "aviary_\(name)" : name
         begin(name, kind, MetricHelp.text(of: metrics[0].metric.name))
         for (metric, earlier) in metrics {
             let labels = metric.key.map { [("key", $0)] } ?? []
@@ -74,7 +85,8 @@ struct PrometheusText {
             case .counter(let value), .gauge(let value): add(name, labels, Double(value))
             case .fraction(let value): add(name, labels, value)
             case .summary(let value): add(name, labels, value, [0.5], earlier)
-            case .distribution(let value): add(name, labels, value, [0.5, 0.9, 0.99], earlier)
+            case .distribution(let value):
+                add(name, labels, value, [0.5, 0.9, 0.95, 0.99], earlier)
             }
         }
     }

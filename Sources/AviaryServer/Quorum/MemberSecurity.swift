@@ -106,7 +106,7 @@ final class MemberSecurity {
 
     static let rolesAdvice =
         "members connect to each other, so they need a certificate for both clientAuth and serverAuth, or a key store with one "
-        + "for each"
+        + "for each, or the second in ssl.quorum.client.keyStore.location"
     static let hostsAdvice =
         "give it a certificate for that host, or set ssl.quorum.hostnameVerification=false here"
 
@@ -114,9 +114,10 @@ final class MemberSecurity {
     ///
     /// - Parameter isCaller: whether the other side initiated the connection.
     func text(of failure: TLSFailure, isCaller: Bool) -> String {
-        let keyStore = tls?.context.settings.keyStore?.path ?? "the key store"
+        let (settings, role) = (tls?.context.settings, isCaller ? TLSRole.server : .client)
+        let keyStore = settings?.keyStore(as: role)?.path ?? "the key store"
         let trustStore =
-            tls?.context.settings.trustStore?.path ?? "the key ssl.quorum.trustStore.location"
+            settings?.trustStore(as: role)?.path ?? "the key ssl.quorum.trustStore.location"
         let advice: String? =
             switch failure.cause {
             case .hosts: Self.hostsAdvice

@@ -64,7 +64,7 @@ extension ServerConfiguration {
             if !HostText.isWildcard(canonical: client.host) { clientPortAddress = client.host }
         }
         if let secure = own?.secureClientAddress, secure != before?.secureClientAddress,
-            encryption.clients.keyStoreLocation != nil
+            encryption.clients.keyStore.location != nil
         {
             encryption.secureClientPort = secure.port
             if !HostText.isWildcard(canonical: secure.host) {

@@ -18,10 +18,8 @@ final class OpenConnections: Sendable {
     }
 
     /// - Returns: the subject of each closed connection's certificate.
-    func close(revokedBy verifier: CertificateVerifier) -> [String] {
-        let revoked = connections.withLock { Array($0.values) }.filter {
-            verifier.isRevoked($0.chain)
-        }
+    func close(where isRevoked: ([TLSCertificate]) -> Bool) -> [String] {
+        let revoked = connections.withLock { Array($0.values) }.filter { isRevoked($0.chain) }
         for connection in revoked { connection.channel.close(promise: nil) }
         return revoked.compactMap(\.chain.first?.shownName)
     }

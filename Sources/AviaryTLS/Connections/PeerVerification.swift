@@ -74,7 +74,7 @@ final class PeerVerification {
             let leaf, names.contains(leaf.shownName)
         {
             (owner, isGuest) = (context, true)
-            refusal = verdict(of: context.verifier)
+            refusal = verdict(of: context.verifier(as: .server))
         }
     }
 }

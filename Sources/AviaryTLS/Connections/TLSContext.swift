@@ -9,7 +9,8 @@ package final class TLSContext: Sendable {
     private struct Material {
         let contexts: [TLSRole: NIOSSLContext]
         let keys: [TLSRole: KeyEntry]
-        let verifier: CertificateVerifier
+        /// By this endpoint's own role.
+        let verifiers: [TLSRole: CertificateVerifier]
         let notices: [String]
         let revocations: RevocationList?
         let loaded: LoadedCertificates
@@ -47,7 +48,7 @@ package final class TLSContext: Sendable {
         (own(.server) ?? own(.client)).map { CertificateFacts($0.certificate) }
     }
 
-    /// Whether the key store has different certificates for the client and server roles.
+    /// Whether there are different certificates for the client and server roles.
     package var hasKeyPerRole: Bool { own(.client)?.certificate != own(.server)?.certificate }
 
     package var hasFailedReload: Bool { material.withLock { $0.reloadFailure != nil } }
@@ -69,7 +70,19 @@ package final class TLSContext: Sendable {
         material.withLock { $0.revocations }.map { $0.entries.union($0.retained) } ?? []
     }
 
-    var verifier: CertificateVerifier { material.withLock { $0.verifier } }
+    /// What verifies the peers of this endpoint in a role; for a role that it lacks, in its only one.
+    func verifier(as role: TLSRole) -> CertificateVerifier {
+        material.withLock { material in
+            guard let verifier = material.verifiers[role] ?? material.verifiers.values.first else {
+                preconditionFailure("an endpoint has a role")
+            }
+            return verifier
+        }
+    }
+
+    private func isRevoked(_ chain: [TLSCertificate]) -> Bool {
+        roles.contains { verifier(as: $0).isRevoked(chain) }
+    }
 
     func own(_ role: TLSRole) -> KeyEntry? { material.withLock { $0.keys[role] } }
 
@@ -81,7 +94,7 @@ package final class TLSContext: Sendable {
     package func refresh(
         check: (TLSContext) throws(TLSFileError) -> Void = { _ in }
     ) throws(TLSFileError) -> Bool {
-        let stamps = Self.stamps(settings)
+        let stamps = Self.stamps(settings, roles)
         if material.withLock({ $0.stamps == stamps && $0.reloadFailure == nil }) { return false }
         do throws(TLSFileError) {
             let candidate = TLSContext(
@@ -109,7 +122,7 @@ package final class TLSContext: Sendable {
     private func refreshTrust(check: (TLSContext) throws(TLSFileError) -> Void) {
         let current = material.withLock { $0 }
         // Errors are ignored, because the caller reports why the full reload failed.
-        guard current.stamps != Self.stamps(settings),
+        guard current.stamps != Self.stamps(settings, roles),
             var next = try? Self.read(settings, roles, revoked: revoked, keeping: current.keys),
             (try? check(TLSContext(settings, roles, next))) != nil
         else { return }
@@ -120,7 +133,7 @@ package final class TLSContext: Sendable {
     /// Closes the connections whose peer certificate is now revoked.
     ///
     /// - Returns: the subject of each closed connection's certificate.
-    package func closeRevoked() -> [String] { connections.close(revokedBy: verifier) }
+    package func closeRevoked() -> [String] { connections.close(where: isRevoked) }
 
     /// Remembers an established connection for `closeRevoked`.
     ///
@@ -128,24 +141,26 @@ package final class TLSContext: Sendable {
     func track(_ channel: any Channel, chain: [TLSCertificate]) -> Bool {
         guard settings.revocationFile != nil else { return true }
         connections.add(channel, chain: chain)
-        return !verifier.isRevoked(chain)
+        return !isRevoked(chain)
     }
 
     /// Returns the context and its verifier from the same reload, because a resumed TLS session
     /// must be checked by the verifier that checked its original handshake.
     func context(for role: TLSRole) -> (NIOSSLContext, CertificateVerifier) {
         material.withLock {
-            guard let context = $0.contexts[role] else {
+            guard let context = $0.contexts[role], let verifier = $0.verifiers[role] else {
                 preconditionFailure("no context was created for this role")
             }
-            return (context, $0.verifier)
+            return (context, verifier)
         }
     }
 
     // MARK: Reading
 
-    private static func stamps(_ settings: TLSSettings) -> [FileStamp?] {
-        let stores = [settings.keyStore, settings.trustStore].compactMap { $0 }
+    private static func stamps(_ settings: TLSSettings, _ roles: Set<TLSRole>) -> [FileStamp?] {
+        let stores = TLSRole.allCases.filter(roles.contains).flatMap {
+            [settings.keyStore(as: $0), settings.trustStore(as: $0)].compactMap { $0 }
+        }
         let paths = stores.flatMap(\.paths) + [settings.revocationFile].compactMap { $0 }
         return paths.map(FileBytes.stamp)
     }
@@ -171,37 +186,58 @@ package final class TLSContext: Sendable {
         keeping kept: [TLSRole: KeyEntry]? = nil
     ) throws(TLSFileError) -> Material {
         // Stat before reading, so that a file that changes meanwhile is reloaded next time.
-        let stamps = stamps(settings)
-        let store = try settings.keyStore.map(KeyStore.init)
+        let stamps = stamps(settings, roles)
+        let ordered = TLSRole.allCases.filter(roles.contains)
+        let keyStores = try readOnce(ordered.map(settings.keyStore(as:)), with: KeyStore.init)
+        let trustStores = try readOnce(ordered.map(settings.trustStore(as:)), with: TrustStore.init)
+
         // A server does not default to the system's CAs, because those CAs certify hosts, not
         // client identities.
-        let trust =
-            try settings.trustStore.map(TrustStore.init) ?? (roles == [.server] ? .none : .system)
+        let trust = trustStores.map { $0 ?? (roles == [.server] ? TrustStore.none : .system) }
+        let issuers = unique(trust.flatMap(\.certificates))
         var revocations: RevocationList?
         if let path = settings.revocationFile {
-            revocations = try RevocationList(path, issuers: trust.certificates)
-            revocations?.retain(revoked, path, issuers: trust.certificates)
+            revocations = try RevocationList(path, issuers: issuers)
+            revocations?.retain(revoked, path, issuers: issuers)
         }
+
         var keys: [TLSRole: KeyEntry] = [:]
         var contexts: [TLSRole: NIOSSLContext] = [:]
-        for role in roles {
-            keys[role] = kept?[role] ?? store?.entry(for: role)
+        var verifiers: [TLSRole: CertificateVerifier] = [:]
+        for (index, role) in ordered.enumerated() {
+            keys[role] = kept?[role] ?? keyStores[index]?.entry(for: role)
+            verifiers[role] = CertificateVerifier(trust: trust[index], revocations: revocations)
             do {
-                contexts[role] = try context(role, settings, keys[role], trust)
+                contexts[role] = try context(role, settings, keys[role], trust[index])
             } catch {
                 throw TLSFileError(
-                    settings.keyStore?.path ?? "", "cannot be used for TLS: \(error)")
+                    settings.keyStore(as: role)?.path ?? "", "cannot be used for TLS: \(error)")
             }
         }
+
+        let notices = keyStores.flatMap { $0?.notices ?? [] } + trust.flatMap(\.notices)
         return Material(
-            contexts: contexts, keys: keys,
-            verifier: CertificateVerifier(trust: trust, revocations: revocations),
-            notices: (store?.notices ?? []) + trust.notices + (revocations?.notices ?? []),
-            revocations: revocations,
+            contexts: contexts, keys: keys, verifiers: verifiers,
+            notices: unique(notices) + (revocations?.notices ?? []), revocations: revocations,
             loaded: LoadedCertificates(
                 own: keys[.server]?.certificate,
-                trusted: settings.trustStore == nil ? [] : trust.certificates,
+                trusted: unique(trustStores.flatMap { $0?.certificates ?? [] }),
                 revoked: revocations?.entries ?? []), stamps: stamps)
+    }
+
+    /// Reads each role's store. A file that serves both roles is read once, so that they agree.
+    private static func readOnce<Store>(
+        _ files: [StoreFile?], with read: (StoreFile) throws(TLSFileError) -> Store
+    ) throws(TLSFileError) -> [Store?] {
+        var stores: [StoreFile: Store] = [:]
+        for case let file? in files where stores[file] == nil { stores[file] = try read(file) }
+        return files.map { $0.flatMap { stores[$0] } }
+    }
+
+    /// Keeps the first of equal elements.
+    static func unique<Element: Hashable>(_ elements: [Element]) -> [Element] {
+        var seen: Set<Element> = []
+        return elements.filter { seen.insert($0).inserted }
     }
 
     private static let signatureAlgorithms: [SignatureAlgorithm] = [

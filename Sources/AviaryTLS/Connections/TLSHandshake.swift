@@ -79,7 +79,7 @@ extension TLSContext {
     /// - Parameter names: as in `TLSExpectation`.
     package func adopt(_ client: TLSPeer, on channel: any Channel, names: [String]?) -> Bool {
         settings.clientCertificate != .none
-            && verifier.refusal(of: client.chain, as: [.client], names: names) == nil
+            && verifier(as: .server).refusal(of: client.chain, as: [.client], names: names) == nil
             && track(channel, chain: client.chain)
     }
 

@@ -18,6 +18,10 @@ package struct TLSSettings: Sendable, Hashable {
     package var keyStore: StoreFile?
     /// The trusted CAs. Nil selects the system's CAs, or no CAs in a server-only context.
     package var trustStore: StoreFile?
+    /// Takes the place of `keyStore` when this endpoint connects to another.
+    package var clientKeyStore: StoreFile?
+    /// Takes the place of `trustStore` when this endpoint verifies those that connect to it.
+    package var serverTrustStore: StoreFile?
     package var revocationFile: String?
     /// A file with an earlier run's `TLSContext.revocationRecord`. It need not exist.
     package var revocationRecordFile: String?
@@ -28,6 +32,16 @@ package struct TLSSettings: Sendable, Hashable {
     package var sendsCANames = true
 
     package init() {}
+
+    /// The certificate that this endpoint presents in a role.
+    package func keyStore(as role: TLSRole) -> StoreFile? {
+        role == .client ? clientKeyStore ?? keyStore : keyStore
+    }
+
+    /// The CAs with which this endpoint verifies its peers in a role.
+    package func trustStore(as role: TLSRole) -> StoreFile? {
+        role == .server ? serverTrustStore ?? trustStore : trustStore
+    }
 
     /// The supported cipher suites, by their Java names. BoringSSL does not allow choosing among
     /// the TLS 1.3 suites.

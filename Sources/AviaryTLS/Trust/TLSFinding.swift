@@ -32,18 +32,37 @@ extension TLSContext {
     /// How many days before expiry to start warning.
     package static let warnedDays = 30
 
-    private var ownPath: String { settings.keyStore?.path ?? "" }
+    private func ownPath(as role: TLSRole) -> String { settings.keyStore(as: role)?.path ?? "" }
+
+    /// What verifies a certificate that is presented in this role, here or at a peer with the same settings.
+    private func verifier(ofPeersAs role: TLSRole) -> CertificateVerifier {
+        verifier(as: role == .server ? .client : .server)
+    }
+
+    /// The trust stores that the settings name, each once.
+    private var namedTrustStores: [TrustStore] {
+        let named = TLSRole.allCases.filter {
+            roles.contains($0) && settings.trustStore(as: $0) != nil
+        }
+        let stores = named.map { verifier(as: $0).trust }
+        return stores.first?.path == stores.last?.path ? Array(stores.prefix(1)) : stores
+    }
 
     /// The first certificate to expire, and its file. Considers our own chains, their anchors, and
-    /// the trust store's longest-lived certificate.
+    /// each trust store's longest-lived certificate.
     private var firstToExpire: (certificate: TLSCertificate, path: String)? {
-        let verifier = verifier
-        let chains = TLSRole.allCases.compactMap { own($0)?.chain }
-        var all = chains.flatMap { (try? verifier.path(from: $0)) ?? $0 }
-        if settings.trustStore != nil { all += verifier.trust.certificates.prefix(1) }
-        return all.min { $0.notValidAfter < $1.notValidAfter }.map {
-            ($0, chains.joined().contains($0) ? ownPath : verifier.trust.path)
+        var all: [(certificate: TLSCertificate, path: String)] = []
+        for role in TLSRole.allCases {
+            guard let chain = own(role)?.chain else { continue }
+            let verifier = self.verifier(ofPeersAs: role)
+            all += ((try? verifier.path(from: chain)) ?? chain).map {
+                ($0, chain.contains($0) ? ownPath(as: role) : verifier.trust.path)
+            }
         }
+        for trust in namedTrustStores {
+            all += trust.certificates.prefix(1).map { ($0, trust.path) }
+        }
+        return all.min { $0.certificate.notValidAfter < $1.certificate.notValidAfter }
     }
 
     /// Days until `firstToExpire` expires; negative once it has expired.
@@ -87,7 +106,9 @@ extension TLSContext {
     private func check(
         _ own: KeyEntry, as role: TLSRole, names: [String], areEqual: Bool
     ) -> [TLSFinding] {
-        let certificate = own.certificate
+        let (certificate, verifier, ownPath) = (
+            own.certificate, self.verifier(ofPeersAs: role), self.ownPath(as: role)
+        )
         var problems = [certificate.defect].compactMap { $0 }
         if !(areEqual && verifier.trust.contains(certificate)) {
             if let problem = certificate.problem(as: role) {
@@ -129,6 +150,7 @@ extension TLSContext {
         if let note = (own(.server) ?? own(.client))?.apacheNote {
             findings.append(TLSFinding(.apache, note))
         }
+        let ownPath = self.ownPath(as: .server)
         if let keyFile = settings.keyStore?.keyFile {
             findings.append(
                 TLSFinding(.apache, "Apache needs \(ownPath) and \(keyFile) joined in one file"))
@@ -141,31 +163,36 @@ extension TLSContext {
                         + "ones do not accept; have it issued with alternative names"))
         }
         let soon = Date(timeIntervalSinceNow: Double(Self.warnedDays) * 86_400)
-        let (trust, reported) = (verifier.trust, firstToExpire?.certificate)
-        for trusted in trust.certificates where settings.trustStore != nil && trusted != reported {
-            let expiring =
-                trusted.notValidAfter < soon ? "expires on \(trusted.notValidAfter.day)" : nil
-            guard let problem = trusted.defect ?? trusted.problem(at: Date()) ?? expiring else {
-                continue
+        let reported = firstToExpire?.certificate
+        for trust in namedTrustStores {
+            for trusted in trust.certificates where trusted != reported {
+                let expiring =
+                    trusted.notValidAfter < soon ? "expires on \(trusted.notValidAfter.day)" : nil
+                guard let problem = trusted.defect ?? trusted.problem(at: Date()) ?? expiring else {
+                    continue
+                }
+                findings.append(
+                    TLSFinding(.note, "\(trust.path) has \(trusted.shownName), which \(problem)"))
             }
-            findings.append(
-                TLSFinding(.note, "\(trust.path) has \(trusted.shownName), which \(problem)"))
         }
-        let secrets = [
-            settings.keyStore.map { $0.keyFile ?? $0.path }, settings.keyStore?.passwordPath,
-            settings.trustStore?.passwordPath,
-        ]
-        for path in secrets.compactMap({ $0 }) where FileBytes.isReadableByAll(path) {
+        let secrets = TLSRole.allCases.filter(roles.contains).flatMap { role in
+            let keys = settings.keyStore(as: role)
+            return [
+                keys?.keyFile ?? keys?.path, keys?.passwordPath,
+                settings.trustStore(as: role)?.passwordPath,
+            ]
+        }
+        for path in Self.unique(secrets.compactMap { $0 }) where FileBytes.isReadableByAll(path) {
             findings.append(
                 TLSFinding(.note, "every user of this machine can read \(path): chmod 600 \(path)"))
         }
         return findings
     }
 
-    /// A CA that both contexts trust, directly or as the issuer of a trusted certificate. A
+    /// A CA that both contexts trust as servers, directly or as the issuer of a trusted certificate. A
     /// certificate issued for the other context may then be accepted here too.
     package func authority(sharedWith other: TLSContext) -> String? {
-        let (own, others) = (verifier.trust, other.verifier.trust)
+        let (own, others) = (verifier(as: .server).trust, other.verifier(as: .server).trust)
         func reached(from one: TrustStore, in another: TrustStore) -> TLSCertificate? {
             one.certificates.first { another.contains($0) || !another.issuers(of: $0).isEmpty }
         }
@@ -177,6 +204,7 @@ extension TLSContext {
     package func refusal(
         ofCertificateIn file: StoreFile, as role: TLSRole
     ) throws(TLSFileError) -> String? {
-        verifier.refusal(of: try KeyStore(file).entry(for: role).chain, as: [role])?.description
+        let chain = try KeyStore(file).entry(for: role).chain
+        return verifier(ofPeersAs: role).refusal(of: chain, as: [role])?.description
     }
 }

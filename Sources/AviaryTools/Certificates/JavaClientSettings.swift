@@ -54,7 +54,7 @@ struct JavaClientSettings {
                     "the client connects without TLS in spite of client.secure; add "
                         + "zookeeper.clientCnxnSocket=\(netty)"))
         }
-        if values["ssl.keyStore.location"] == nil {
+        if values.keys.keyStore.location == nil {
             findings.append(
                 TLSFinding(
                     .note,

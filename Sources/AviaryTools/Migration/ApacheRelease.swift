@@ -39,7 +39,13 @@ struct ApacheRelease {
             ["admin.needClientAuth", "admin.snapshot.", "admin.restore.", "admin.rateLimiter"]
         ),
         ([3, 9, 4], ["ssl.clientHostnameVerification"]),
-        ([3, 10], ["metricsProvider.httpsPort", "metricsProvider.ssl."]),
+        (
+            [3, 10],
+            [
+                "metricsProvider.httpsPort", "metricsProvider.ssl.", "ssl.server.trustStore.",
+                "ssl.quorum.server.trustStore.", "ssl.quorum.client.keyStore.",
+            ]
+        ),
     ]
 
     let text: String
@@ -50,7 +56,21 @@ struct ApacheRelease {
 
     var checksACLForExists: Bool { !isBefore(isBefore([3, 9]) ? [3, 8, 4] : [3, 9, 2]) }
 
+    private var limitsMultiReads: Bool { !isBefore(isBefore([3, 9]) ? [3, 8, 8] : [3, 9, 7]) }
+
+    /// This release's defaults, where they delete or refuse what Aviary's keep or serve.
+    var stricterDefaults: [String: String] {
+        let limits = ["multiRead.maxOps": "1000", "multiRead.maxResponseBytes": "\(64 << 20)"]
+        let latest = [
+            "znode.container.maxNeverUsedIntervalMs": "300000", "admin.enableServer": "false",
+        ]
+        return (limitsMultiReads ? limits : [:]).merging(isBefore([3, 10]) ? [:] : latest) { $1 }
+    }
+
     func predates(_ key: String) -> Bool {
-        Self.additions.contains { isBefore($0.release) && $0.keys.contains(where: key.hasPrefix) }
+        if key.hasPrefix("multiRead.") { return !limitsMultiReads }
+        return Self.additions.contains {
+            isBefore($0.release) && $0.keys.contains(where: key.hasPrefix)
+        }
     }
 }

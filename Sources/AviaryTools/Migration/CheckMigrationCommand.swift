@@ -103,7 +103,9 @@ struct CheckMigrationCommand: AsyncParsableCommand {
             requestLimits + ServerFacts.comparedNames.filter { apache[$0] == nil } + refused
         let compared = apache.filter { $0.key != "server.version" && !skipped.contains($0.key) }
         let rows = compared.sorted(by: <).map { name, recorded in
-            let value = current[name] ?? ServerProfile.unknown
+            // Only the ports that the configuration opens are tried.
+            let value =
+                current[name] ?? (name.hasPrefix("port.") ? "closed" : ServerProfile.unknown)
             let isSame = profile.facts.isNoWorse(value, in: name, than: recorded, configuration)
             return Row(
                 name: name, apache: recorded, aviary: value,

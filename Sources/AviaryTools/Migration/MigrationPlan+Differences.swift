@@ -43,6 +43,17 @@ extension MigrationPlan {
 
     /// - Parameter release: nil if it is unknown.
     mutating func noteDifferences(from release: ApacheRelease?) {
+        if release == nil {
+            let missing = ApacheRelease(text: "3.10.0").stricterDefaults.filter {
+                settings[$0.key] == nil
+            }
+            let options = missing.sorted(by: <).map { "--set \($0)=\($1)" }.joined(separator: " ")
+            if !missing.isEmpty {
+                report.add(
+                    .differs, "defaults",
+                    "if the server is ZooKeeper 3.10, keep its defaults with: \(options)")
+            }
+        }
         if release?.checksACLForExists == true { return }
         report.add(
             .differs, "exists",

@@ -18,6 +18,9 @@ extension MigrationPlan {
             settings[key] = nil
             reportIgnored(key, "Apache \(facts.release.text) does not know it")
         }
+        for (key, value) in facts.release.stricterDefaults where settings[key] == nil {
+            propose(key, value)
+        }
         let addresses = (facts.sockets ?? []).map(\.address)
         if addresses.contains("0.0.0.0"), !addresses.contains(where: { $0.contains(":") }) {
             propose(Self.ipv4Key, "true")

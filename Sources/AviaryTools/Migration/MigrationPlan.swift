@@ -24,6 +24,7 @@ struct MigrationPlan {
     let changes: [String: String]
     /// Where the data is now, for each of `dataKeys` that the operator has changed.
     private(set) var formerDirectories: [String: String] = [:]
+    private var unknownKeys: [String] = []
 
     /// - Parameter changes: the operator's settings. An empty value removes a key or a Java property.
     init(_ commandLine: JavaCommandLine, changes: [String: String]) throws(ConfigurationError) {
@@ -53,7 +54,21 @@ struct MigrationPlan {
             report.add(
                 .lost, "clientPort", "0 would open a random plaintext port, so it is left out")
         }
+        reportUnknownKeys()
         reviewJava()
+    }
+
+    private mutating func reportUnknownKeys() {
+        // The validation reports why the settings cannot be parsed.
+        let configuration = try? parse(settings).0
+        for key in unknownKeys {
+            let finding = "is not a setting of ZooKeeper \(AviaryVersion.compatible)"
+            if configuration?.mustNotIgnore(key) == true {
+                report.add(.errors, key, "\(finding), and may decide who is admitted")
+            } else {
+                report.add(.lost, key, "\(finding), unless a plug-in reads it")
+            }
+        }
     }
 
     /// Whether the key names a file that is copied.
@@ -113,9 +128,9 @@ struct MigrationPlan {
                 .lost, key,
                 "was NEVER ENFORCED: no release knows it, so it refuses no anonymous client; the key for that is sessionRequireClientSASLAuth=true"
             )
-        case nil:
-            report.add(.lost, key, "is not a setting of ZooKeeper 3.9, unless a plug-in reads it")
+        case nil: unknownKeys.append(key)
         case .silent?: report.add(.lost, key, "is not needed")
+        case .none? where key.hasPrefix(TLSSide.metrics.prefix): unknownKeys.append(key)
         case .none(let reason, let harmless)?:
             if harmless != value.lowercased() { report.add(.lost, key, "has no effect: \(reason)") }
         case .refused(let reason, let harmless)?:

@@ -17,7 +17,7 @@ struct ConfigCommand: ParsableCommand {
               aviary config set acl.inherit=/ --client-dir orders/clients/admin
                   Change a setting for all members, without a restart.
               aviary config --keys | less
-                  Every key of ZooKeeper 3.9.5 and of Aviary: meaning, unit, default, and what \
+                  Every key of ZooKeeper \(AviaryVersion.compatible) and of Aviary: meaning, unit, default, and what \
             Aviary does with it. docs/configuration.md has the same tables.
             """,
         subcommands: [CheckConfigCommand.self] + ToolCommands.settings)
