@@ -43,7 +43,7 @@ NOT_IN_CI = """administrators.Rebinding administrators.Sites.test_image administ
     midonet_bridge midonet_vtep isolation.Control isolation.Ensembles isolation.Inheritance isolation_tools
     session_secrets.Configuration session_secrets.DifferingKeys session_secrets.Newcomers
     session_secrets.RollingRestarts crowds.Large* tenant_commands.Large tenant_commands.Variations
-    lost_sessions.Edits.test_[otv]* lost_directory open_to_isolated"""
+    lost_sessions.Edits.test_[otv]* lost_directory open_to_isolated migrate.SeparateStores restored_watches.Java"""
 
 MARKERS = {
     **dict.fromkeys(GROUPS, "a group of live tests"),

@@ -11,6 +11,8 @@ import harness
 # Whether to take the time for all of it.
 FULL = os.environ.get('AVIARY_ENSEMBLES') == 'full'
 CURATOR_JARS = os.environ.get('CURATOR_JARS', '')
+# The tests cannot install these.
+JARS_OF_310 = os.environ.get('ZOOKEEPER_310_JARS', '')
 
 needs_kazoo = unittest.skipUnless(
     harness.optional('kazoo'), 'the Python package kazoo is not installed')
@@ -20,6 +22,7 @@ needs_apache = unittest.skipUnless(
     harness.has_apache(), "java or Apache's jars are not installed (Debian package zookeeper)")
 needs_apache_39 = unittest.skipUnless(
     harness.has_other_jars(), "ZOOKEEPER_JARS does not name a directory with the jars of ZooKeeper 3.9")
+needs_apache_310 = unittest.skipUnless(JARS_OF_310, 'ZOOKEEPER_310_JARS is not set')
 only_in_full = unittest.skipUnless(FULL, 'runs with Scripts/test --full')
 needs_curator = unittest.skipUnless(
     shutil.which('java') and any(pathlib.Path(CURATOR_JARS or os.devnull).glob('curator-framework-*.jar')),

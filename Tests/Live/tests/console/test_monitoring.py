@@ -39,6 +39,8 @@ DIFFERENCES = (
     (r'monitor (followers|fsync_threshold_exceed_count): added', 'Collectors ask for them; Apache had them once.'),
     (r'monitor \w+_per_namespace: (added|missing)', NOT_THIS_TREE),
     (r'monitor \w*\d+_(ack_latency|learner_handler_qp_\w+): (added|missing)', NOT_THIS_TREE),
+    (r'monitor (op_count_\w+|ttl_node_\w+_count): added', 'Apache has them since 3.10.'),
+    (r'environment jvm\.memory\.\w+: added', 'Apache 3.10 has renamed `os.memory`, and Aviary has both names.'),
     (r'environment java\..*: missing', NO_JAVA),
     (r'system_properties .*: (added|missing)', NO_JAVA),
 )
@@ -141,9 +143,19 @@ class Monitoring(unittest.TestCase):
                     names = (f'{name}_sum', f'{name}_count') if is_summary else (name,)
                     faults += [f'{sample} is missing' for sample in names if sample not in page.samples]
                     quantiles = re.findall(r'quantile="([\d.]+)"', ' '.join(page.samples.get(name, ())))
-                    if is_summary and set(quantiles) != set(row['quantiles'].split(',')):
+                    recorded = set(row['quantiles'].split(','))
+                    # Apache 3.10 has 0.95 in the place of 0.9.
+                    if is_summary and set(quantiles) != recorded | ({'0.95'} if '0.9' in recorded else set()):
                         faults.append(f'{name} has the quantiles {quantiles}')
                 self.assertEqual([], faults)
+
+    def test_every_counter_also_has_its_name_of_3_10(self):
+        for role, page in self.pages.items():
+            with self.subTest(role):
+                names = [name.removesuffix('_total') for name, row in families(role).items()
+                         if row['type'] == 'counter']
+                names += ['op_count_create', 'ttl_node_created_count']
+                self.assertEqual([], [name for name in names if page.types.get(f'{name}_total') != 'counter'])
 
     def test_a_reset_takes_no_sample_from_prometheus(self):
         for role, server in self.admins.items():

@@ -8,9 +8,11 @@ import subprocess
 import unittest.mock
 
 import harness
-from harness import operations
+from harness import operations, separate_stores
 from harness.background_writer import BackgroundWriter
-from harness.marks import needs_apache, needs_apache_39, needs_kazoo
+from harness.deployment import DeploymentCase, children
+from harness.marks import JARS_OF_310, needs_apache, needs_apache_39, needs_apache_310, needs_kazoo
+from harness.private_network import ADDRESS
 from harness.secured import DEFAULT_TIMEOUTS, SecuredCase
 from harness.tools import ToolCase
 
@@ -234,6 +236,13 @@ class Writer(BackgroundWriter):
             self.client.set(self.acknowledged[0], self.value)
 
 
+def run_on(host, *words):
+    run = subprocess.run([*host.enter_network, harness.BIN / "aviary", *words, "--json"], check=False,
+                         capture_output=True, text=True)
+    assert run.returncode == 0, run.stdout + run.stderr
+    return json.loads(run.stdout)
+
+
 @needs_kazoo
 class Ensembles(SecuredCase):
     def move(self, hosts, value=b"", login=(), **options):
@@ -248,12 +257,12 @@ class Ensembles(SecuredCase):
         for host in reversed(members):
             out = self.folder / f"aviary{host.number}"
             own = [word.format(ip=host.ip) for word in login]
-            self.run_on(host, "migrate", out, "--pid", str(host.process.pid), *own)
+            run_on(host, "migrate", out, "--pid", str(host.process.pid), *own)
             host.terminate()
             host.template, host.configuration = " ".join([*host.enter_network, harness.DEFAULT]), out / "zoo.cfg"
             host.spawn()
             self.serving()
-            checks = self.run_on(host, "migrate", "check", out, *own)["checks"]
+            checks = run_on(host, "migrate", "check", out, *own)["checks"]
             writer.wait_for_more(21)
             self.assertNotIn("cannot record", host.log_text())
         writer.stop()
@@ -261,12 +270,6 @@ class Ensembles(SecuredCase):
         self.assertLessEqual({path[1:] for path in writer.acknowledged}, set(client.get_children("/")))
         self.assertEqual(value, client.get(writer.acknowledged[0])[0])
         return {each["name"]: each["aviary"] for each in checks}
-
-    def run_on(self, host, *words):
-        run = subprocess.run([*host.enter_network, harness.BIN / "aviary", *words, "--json"], check=False,
-                             capture_output=True, text=True)
-        self.assertEqual(0, run.returncode, run.stdout + run.stderr)
-        return json.loads(run.stdout)
 
     @needs_apache
     def test_debians_package_with_its_own_start_script(self):
@@ -299,3 +302,83 @@ class Ensembles(SecuredCase):
                            use_ssl=True, ca=ca, certfile=certificate, keyfile=certificate)
         self.assertEqual({"refused"}, {checks["login.anonymous"], checks["login.tls-without-certificate"]})
         self.assertEqual(SASL_REQUIRED, self.hosts[0].client().create("/anonymous").error)
+
+
+@needs_kazoo
+@needs_apache_310
+class SeparateStores(DeploymentCase):
+    """The test's own address is an observer's, so that it can try certificates on the leader's quorum port."""
+
+    OBSERVER = 4
+
+    def setUp(self):
+        super().setUp()
+        self.enterContext(unittest.mock.patch.object(harness, "OTHER_JARS", JARS_OF_310))
+        self.stores = separate_stores.Stores([ADDRESS, *(host.ip for host in self.hosts)])
+        self.addCleanup(shutil.rmtree, self.stores.path)
+        self.ca, self.certificate = str(self.stores / "servers-ca.crt"), str(self.stores / "application.pem")
+        for host in self.hosts:
+            host.configure(self.hosts, f"server.{self.OBSERVER}={ADDRESS}:2888:3888:observer", "sslQuorum=true",
+                           "secureClientPort=2281", harness.NETTY_FACTORY,
+                           *self.stores.lines(separate_stores.CLIENT_STORES | separate_stores.MEMBER_STORES))
+            host.configuration.write_text(host.configuration.read_text().replace("clientEventLoops", "#"))
+            host.run_apache(*harness.QUICK_JVM)
+        self.originals = {host: host.configuration for host in self.hosts}
+
+    def start_writer(self, number):
+        from kazoo.retry import KazooRetry
+        client = kazoo.KazooClient(",".join(f"{host.ip}:2281" for host in self.hosts), timeout=40, use_ssl=True,
+                                   ca=self.ca, certfile=self.certificate, keyfile=self.certificate,
+                                   connection_retry=KazooRetry(max_tries=-1, max_delay=0.5))
+        self.addCleanup(client.stop)
+        client.start(60)
+        client.create(f"/alive{number}", ephemeral=True)
+        writer = Writer(client, b"value")
+        self.addCleanup(writer.stop)
+        writer.start()
+        return writer
+
+    def to_aviary(self, host):
+        out = self.folder / f"aviary{host.number}"
+        login = ("--server", f"{host.ip}:2281", "--ca", self.ca, "--cert", self.certificate)
+        run_on(host, "migrate", out, "--pid", str(host.process.pid), "--set", "leaderTimeout=10000", *login)
+        self.assertIn("znode.container.maxNeverUsedIntervalMs=300000\n", (out / "zoo.cfg").read_text())
+        host.terminate()
+        host.template, host.configuration = " ".join([*host.enter_network, harness.DEFAULT]), out / "zoo.cfg"
+        host.spawn()
+        self.serving()
+        run_on(host, "migrate", "check", out, *login)
+
+    def to_apache(self, host):
+        host.terminate()
+        host.configuration = self.originals[host]
+        host.run_apache(*harness.QUICK_JVM)
+        host.spawn()
+
+    def assert_admits_the_same(self):
+        leader, *_ = self.serving()
+        for host in self.hosts:
+            self.assertEqual(["application"], self.stores.clients_admitted((host.ip, 2281)), host.number)
+        self.assertEqual(["caller"], self.stores.members_admitted((leader.ip, 2888), self.OBSERVER))
+
+    def test_an_ensemble_of_3_10_moves_to_aviary_and_back(self):
+        self.start(*self.hosts)
+        self.assertIn("version: 3.10.", self.hosts[0].words("srvr"))
+        writers = [self.start_writer(number) for number in range(3)]
+        sessions = [writer.client.client_id for writer in writers]
+        self.assert_admits_the_same()
+        for swap, is_aviary in ((self.to_aviary, True), (self.to_apache, False)):
+            for host in reversed(self.serving()):
+                swap(host)
+                self.assert_admits_the_same()
+                self.assertEqual(is_aviary, "aviary" in host.words("srvr"))
+                for writer in writers:
+                    writer.wait_for_more(21)
+
+        for writer in writers:
+            writer.stop()
+        self.assertEqual(sessions, [writer.client.client_id for writer in writers])
+        written = {path[1:] for writer in writers for path in writer.acknowledged}
+        print(f"{len(written)} acknowledged creates")
+        for host in self.hosts:
+            self.assertEqual(set(), (written | {"alive0", "alive1", "alive2"}) - children(host.client()), host.number)

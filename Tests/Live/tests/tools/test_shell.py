@@ -39,7 +39,7 @@ NO_WATCH = 'err: KeeperErrorCode = No such watcher for /aw'
 # Section and command, the reason, and what `aviary shell` prints there.
 DIFFERENT = {
     ('history_and_redo', 'redo'): (SAYS_MORE, ('err: redo cmdno',)),
-    ('words', 'version'): ('the version', (f'out: ZooKeeper CLI version: 3.9.5-aviary-{VERSION}',)),
+    ('words', 'version'): ('the version', (f'out: ZooKeeper CLI version: 3.10.0-aviary-{VERSION}',)),
     ('words', 'ls2 /a'): (
         'Aviary suggests a command', ('err: Command not found: Command not found ls2', "err: Did you mean 'ls'?")),
     ('get', 'get'): (USAGE_OF_39, (GET,)),
