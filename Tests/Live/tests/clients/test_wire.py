@@ -1,4 +1,7 @@
-"""Plays the recorded exchanges of ZooKeeper 3.9.5 against a live server, byte by byte."""
+"""Plays the recorded exchanges of ZooKeeper against a live server, byte by byte.
+
+They are from 3.9.5, except for those whose notes name 3.10.0.
+"""
 import re
 import subprocess
 import sys
@@ -28,7 +31,7 @@ class WireTests(harness.ServerCase):
         command = [sys.executable, str(replay), self.server.hosts, '-v', '--strict-zxid']
         if not harness.is_apache():
             # What docs/monitor.md lists as additions to `conf`. Apache's lines must still match.
-            command += ['--added-lines', r'enforceQuota=|ensembleSettings[.=]']
+            command += ['--added-lines', r'enforceQuota=|hasSuperuser=|allowedWords=|ensembleSettings[.=]']
         run = subprocess.run(command, capture_output=True, text=True, timeout=140)
         passed = set(re.findall(r'^ok   (\S+)$', run.stdout, re.M))
         reports = dict(re.findall(r'^FAIL (\S+): (.*?)(?=^ok   |^FAIL |^\d+ passed)', run.stdout,

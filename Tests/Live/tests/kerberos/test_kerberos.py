@@ -198,6 +198,13 @@ class Refusals(KerberosCase):
             client = self.connect(self.server)
             self.assert_refused(client, caller.log_in(client)[-1])
 
+    def test_a_principal_that_no_rule_maps_cannot_act_as_another(self):
+        guest = f'guest@{TRUSTED}'
+        for name in ('alice@AVIARY.TEST', 'alice', 'super'):
+            client = self.connect(self.server)
+            self.assert_refused(client, self.caller(guest, act_as=name).log_in(client)[-1])
+        self.assertEqual([f'sasl:{guest}'], self.identities(self.server, self.caller(guest, act_as=guest)))
+
     def test_failures_do_not_lock_out_their_address(self):
         for _ in range(30):
             self.assertEqual(REFUSED, gssapi.send(self.connect(self.server), b'\x60'))

@@ -47,18 +47,28 @@ class Secrets(certificates.CertificateCase):
         (folder / "jaas").write_text(f'Server {{ {module} required user_eve="{MARKER}"; }};\n')
         (folder / "password").write_text(MARKER)
         stores = [f"ssl.{side}{kind}Store.password" for side in ("", "quorum.") for kind in ("key", "trust")]
+        stores += [f"ssl.{side}{store}.password" for side in ("", "quorum.")
+                   for store in ("client.keyStore", "server.trustStore")]
+        # Members have no TLS here, so a typo in one of their keys is only a warning.
         keys = [*stores, "SASLAuthenticationProvider.superPassword", "DigestAuthenticationProvider.superDigest",
-                "ssl.keystore.password"]
+                "ssl.quorum.keystore.password"]
         flags = " ".join(f"-Dzookeeper.{key}={MARKER}" for key in keys)
         forms = ("{}={}\n", "{}={}\r\n", "{}: {}\n", "  {} {}\n", "{}=\\\n  {}\n", "#{0}={1}\n{0}=x{1}\n{0}={1}\n")
         ways = [("".join(form.format(key, MARKER) for key in keys), {}) for form in forms]
-        ways += [(f"ssl.keyStore.password={MARKER}\nssl.keystore.pasword={MARKER}\n", {})]
+        ways += [(f"ssl.keyStore.password={MARKER}\nssl.quorum.keystore.pasword={MARKER}\n", {})]
         ways += [("", {name: flags}) for name in ("JVMFLAGS", "SERVER_JVMFLAGS", "KAFKA_OPTS")]
         ways += [("".join(f"{key}Path={folder.path}/password\n" for key in stores), {})]
         for text, environment in ways:
             with self.subTest(text=text[:50], environment=list(environment)):
                 shown = self.everything_shown(text, environment)
                 self.assertEqual([], [place for place, output in shown.items() if MARKER in output])
+
+    def test_the_refusal_of_a_misspelled_key_does_not_show_its_value(self):
+        key = "ssl.keystore.password"
+        for lines, flags in (([f"{key}={MARKER}"], ""), ([], f"-Dzookeeper.{key}={MARKER}")):
+            server = self.secure_server(*self.folder.stores(), *lines)
+            done = aviary("config", "check", server.configuration, env=os.environ | {"JVMFLAGS": flags})
+            self.assertEqual((2, True, False), (done.returncode, key in done.stdout, MARKER in done.stdout))
 
     def everything_shown(self, text, environment):
         http = admin.Admin(harness.free_port())
