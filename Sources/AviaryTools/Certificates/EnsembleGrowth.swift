@@ -11,6 +11,8 @@ import Zab
 struct EnsembleGrowth {
     private let ensemble: SecuredEnsemble
     private let present: [ServerFolder]
+    /// Stands in a client's folder until the servers' folders are back.
+    private static let unknownServers = "SERVER:\(SecuredServer.firstSecurePort)"
 
     init(_ ensemble: SecuredEnsemble) throws {
         self.ensemble = ensemble
@@ -27,11 +29,16 @@ struct EnsembleGrowth {
         // An interrupted command may have written a folder, or revoked one, and not yet the list.
         let isMended = try ensemble.updateConnectString(
             readmitted: names?.repeated.map(\.folder) ?? [])
-        var report = InitReport(
-            kind: .moreClients, ensemble: ensemble, connect: try ensemble.connectString())
+        let connect = ensemble.hasServers ? try ensemble.connectString() : Self.unknownServers
+        var report = InitReport(kind: .moreClients, ensemble: ensemble, connect: connect)
         report.access = ClientAccess(of: present)
         report.isMended = isMended
         report.notes = names?.notes ?? []
+        if !ensemble.hasServers {
+            report.notes.append(
+                "\(ensemble.path) has no server's folder, so clients must name the servers themselves; see "
+                    + "\"The directory of init is lost\" in security.md")
+        }
         if let names, !names.servers.isEmpty { try addServers(names, to: &report) }
 
         let known = ensemble.clients
@@ -40,6 +47,7 @@ struct EnsembleGrowth {
                 report.notes.append(note(onExisting: client))
                 continue
             }
+            try ensemble.makeClientsFolder()
             var folder = NewFolder()
             try ensemble.addClient(
                 ensemble.firstSubject(of: client), servers: report.connect, access: report.access,

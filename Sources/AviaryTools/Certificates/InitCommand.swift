@@ -166,7 +166,11 @@ package struct InitCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        if SecuredEnsemble.exists(at: directory) {
+        // The CAs alone are enough for a client's certificate, such as a new administrator's.
+        let addsOnlyClients = servers == nil && !clientNames.isEmpty
+        if SecuredEnsemble.exists(at: directory),
+            try !addsOnlyClients || SecuredEnsemble.open(directory).hasServers
+        {
             try await SecuredEnsemble.consultServers(of: directory, isOffline: offline)
         }
         try SecuredEnsemble.runCommand { output in

@@ -80,10 +80,12 @@ extension SecuredEnsemble {
         return deployment
     }
 
+    var hasServers: Bool { certificateFiles.contains { !isClient($0) } }
+
     /// Refuses a directory that has only its CAs. The folders are the only record of what those have
     /// issued, so a command would report success without having renewed or revoked anything.
     func requireServers() throws {
-        if certificateFiles.contains(where: { !isClient($0) }) { return }
+        if hasServers { return }
         throw ToolExit.unusable(
             "\(path) has no server's folder; restore the whole directory, or follow \"The directory of "
                 + "init is lost\" in security.md")

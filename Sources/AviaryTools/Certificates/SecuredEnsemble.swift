@@ -165,12 +165,15 @@ struct SecuredEnsemble {
         }
         if new.isEmpty || new == old { return false }
 
-        let clients = "\(path)/\(Self.clientsFolder)"
-        if !Files.exists(clients) {
-            try attempt("make \(clients)") { try Files.makeDirectory(clients, mode: 0o755) }
-        }
+        try makeClientsFolder()
         try setConnectString(new.joined(separator: ","))
         return true
+    }
+
+    func makeClientsFolder() throws {
+        let clients = "\(path)/\(Self.clientsFolder)"
+        if Files.exists(clients) { return }
+        try attempt("make \(clients)") { try Files.makeDirectory(clients, mode: 0o755) }
     }
 
     /// Also updates each client's folder, which has to work when it is copied alone.

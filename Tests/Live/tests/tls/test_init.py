@@ -65,6 +65,21 @@ class Files(InitCase):
             self.ends(2, *init({**words, key: value}))
         self.assertEqual(before, {path: path.read_bytes() for path in self.folder.rglob('*') if path.is_file()})
 
+    def test_the_cas_alone_issue_for_clients_and_renew_nothing(self):
+        lost = self.init().rename(self.folder / 'lost')
+        shutil.copytree(lost / 'authority', self.folder / 'orders' / 'authority')
+        for words in (('init', 'orders'), ('certificates', 'renew', 'orders', '--all')):
+            self.assertIn('is lost', self.run_tool(*words).stderr)
+            self.ends(2, *words)
+
+        self.ends(0, 'init', 'orders', '--clients', 'admin')
+        self.assert_found('admin.pem is accepted', 'lost/localhost/zoo.cfg', '--client', 'orders/clients/admin/admin.pem',
+                          weight='right', code=0)
+
+        shutil.copytree(lost / 'localhost', self.folder / 'orders' / 'localhost')
+        self.assertTrue(self.value('init', 'orders')['changed'])
+        self.assertNotIn('SERVER:', (self.folder / 'orders/clients/admin/README.md').read_text())
+
     def test_servers_that_have_certificates_get_none_from_new_cas(self):
         folder = self.init()
         refusal = self.run_tool('init', 'again', '--for', folder / 'localhost' / 'zoo.cfg')
