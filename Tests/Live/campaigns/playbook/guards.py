@@ -67,4 +67,18 @@ def emptied_machine(site: Site) -> None:
     site.apply(restarts=False)
 
 
-GUARDS = (member_down, stopped_service, lost_directory, other_directory, emptied_machine)
+def wrong_settings(site: Site) -> None:
+    """An invalid value reaches no server's file, and a misspelled key is reported."""
+    site.settings["tickTime"] = "never"
+    with site.unchanged():
+        site.assert_stops("Write zoo.cfg")
+    del site.settings["tickTime"]
+
+    site.settings["maxClientCnxs"] = 100
+    warnings = site.converge().output.partition("Show the warnings")[2].partition("TASK [")[0]
+    site.assertIn("maxClientCnxs", warnings)
+    del site.settings["maxClientCnxs"]
+    site.converge()
+
+
+GUARDS = (member_down, stopped_service, lost_directory, other_directory, emptied_machine, wrong_settings)

@@ -10,6 +10,11 @@
       register: aviary_reloaded
       changed_when: aviary_reloaded.rc == 0 and (aviary_reloaded.stdout | from_json).changed | bool
 
+    - name: Show the warnings about zoo.cfg, such as a misspelled key
+      ansible.builtin.debug:
+        msg: "{{ (aviary_reloaded.stdout | from_json).warnings }}"
+      when: (aviary_reloaded.stdout | from_json).warnings != []
+
     - name: Compare the running program with the installed one
       ansible.builtin.shell: test "/proc/$(systemctl show --property MainPID --value aviary)/exe" -ef "$(command -v aviary)"
       register: aviary_program
