@@ -30,6 +30,8 @@ ANSIBLE = dependencies.python_folder(dependencies.ANSIBLE)
 KEEPER = 20, "vault.example", "10.0.0.20"
 # The clients know all of these from their start, so they find a member after any change.
 SERVERS = {name: (number, name, address) for number, (name, address) in NAMES.items() if number <= 7}
+# The pause between an application's writes. At 20 writes a second, the servers took a third of the processor time.
+WRITE_SECONDS = 0.25
 # It only ends a run that hangs, and allows for an emulated machine.
 LONGEST_RUN_SECONDS = 3600
 # ssh's default key exchange and Ansible's search for Python would cost more processor time than most tasks.
@@ -77,7 +79,7 @@ class Run:
 class CuratorWriter(BackgroundWriter):
     """Like `installed.Writer`, with Curator in a process of its own."""
 
-    interval_seconds = 0.1
+    interval_seconds = WRITE_SECONDS
     tenant = "jobs"
 
     def __init__(self, case: "PlaybookCase") -> None:
@@ -218,13 +220,18 @@ class PlaybookCase(InstalledCase):
             if found:
                 self.secrets.update(found, [base64.b64encode(path.read_bytes()).decode()])
 
-    def converge(self) -> Run:
-        """Runs the playbook, which must reach the inventory's state. A second run must change nothing."""
+    def deploy_inventory(self) -> Run:
+        """Runs the playbook, which must reach the inventory's state."""
         run = self.play()
         self.assertEqual(0, run.status, run.summary())
         self.hand_out_certificates()
         self.hosts = [self.machine(name) for name in self.members]
         self.assert_as_described()
+        return run
+
+    def converge(self) -> Run:
+        """Also requires that a second run changes nothing, and that the applications have lost nothing."""
+        run = self.deploy_inventory()
         self.assert_second_run_changes_nothing()
         self.assert_nothing_lost()
         return run
@@ -319,6 +326,7 @@ class PlaybookCase(InstalledCase):
     def start_applications(self) -> None:
         """kazoo and Curator each hold a lock and write, as two tenants."""
         self.start_writer()
+        self.writer.interval_seconds = WRITE_SECONDS
         curator = CuratorWriter(self)
         self.addCleanup(curator.stop)
         curator.start()

@@ -59,14 +59,14 @@ def remove_tenant(site: Site) -> None:
 
     if not removable():
         add_tenant(site)
-        site.converge()
+        site.deploy_inventory()
     site.tenants[removable()[0]] = {"state": "absent"}
 
 
 def resize(site: Site, count: int) -> None:
     if len(site.members) != count:
         (grow if count > len(site.members) else shrink)(site)
-        site.converge()
+        site.deploy_inventory()
 
 
 CHANGES: tuple[Callable[[Site], None], ...] = (

@@ -72,7 +72,8 @@ class Campaign:
     def install(self) -> None:
         site = self.fresh_site()
         site.preview()
-        site.ensure_installed()
+        site.converge()
+        site.start_applications()
         site.assert_nothing_lost()
         site.assertTrue(site.secrets, "the search for secrets has none to look for")
 
@@ -107,10 +108,9 @@ class Campaign:
         if run.status == 0:
             self.lengths[name] = len(run.tasks)
 
-        if change:
-            site.converge()
-        else:
-            site.ensure_installed()
+        site.converge()
+        if not change:
+            site.start_applications()
         return run.status != 0
 
 

@@ -30,7 +30,7 @@ class Site(PlaybookCase):
 
     def ensure_installed(self) -> None:
         if not self.writers:
-            self.converge()
+            self.deploy_inventory()
             self.start_applications()
 
     def unused_name(self) -> str:
