@@ -88,7 +88,8 @@ public final class CuratorPeer {
         GroupMember member = new GroupMember(client, path, "observer", bytes(""));
         member.start();
         while (client.checkExists().forPath(path + "/observer") == null) Thread.sleep(10);
-        Thread.sleep(300);
+        // The member's cache fills in the background.
+        while (!member.getCurrentMembers().keySet().containsAll(client.getChildren().forPath(path))) Thread.sleep(10);
         StringBuilder line = new StringBuilder();
         for (var entry : new TreeMap<>(member.getCurrentMembers()).entrySet()) {
             if (entry.getKey().equals("observer")) continue;
