@@ -208,6 +208,7 @@ extension ServerCore {
         }
         let round = peer.nextSyncRound
         if round == 0 && pipeline.isEmpty && connections[slot].flow.waiting.isEmpty {
+            context.statistics.operations.add(.sync)
             connections[slot].writeReply(
                 header.xid, tree.lastProcessedZxid, to: &reply, &context,
                 byteCount: JuteFields.byteCount(of: request.path?.bytes)
