@@ -33,7 +33,8 @@ struct EnsembleGrowth {
         var report = InitReport(kind: .moreClients, ensemble: ensemble, connect: connect)
         report.access = ClientAccess(of: present)
         report.isMended = isMended
-        report.notes = names?.notes ?? []
+        report.notes =
+            (names?.repeated ?? []).map { note(onExistingServer: $0.folder) } + (names?.notes ?? [])
         if !ensemble.hasServers {
             report.notes.append(
                 "\(ensemble.path) has no server's folder, so clients must name the servers themselves; see "
@@ -63,6 +64,14 @@ struct EnsembleGrowth {
             }
         }
         return report
+    }
+
+    private func note(onExistingServer folder: String) -> String {
+        guard present.contains(where: { $0.server.folder == folder && $0.isRevoked }) else {
+            return "\(folder) is there already, and keeps its certificates"
+        }
+        return "\(folder) is there already, but is revoked; to let it back in, run: "
+            + "aviary certificates renew \(Words.forShell(ensemble.path)) \(folder)"
     }
 
     private func note(onExisting client: String) -> String {

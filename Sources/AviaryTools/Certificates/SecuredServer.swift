@@ -92,7 +92,6 @@ struct ServerNames {
             if let index = unnamed.firstIndex(where: { $0.host == words[0] }) {
                 let folder = unnamed.remove(at: index).folder
                 repeated.append((folder, Array(words.dropFirst())))
-                notes.append("\(folder) is there already, and keeps its certificates")
                 continue
             }
             let id = ((present + servers).map(\.id).max() ?? 0) + 1

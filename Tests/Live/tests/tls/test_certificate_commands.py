@@ -367,7 +367,9 @@ class Growing(DirectoryCase):
         with open(self.orders / '192.0.2.1/zoo.cfg', 'a', encoding='utf-8') as file:
             file.write('snapCount=5000\n')
         self.ends(0, 'certificates', 'revoke', 'orders', '192.0.2.3')
-        self.refused('init', 'orders', '--servers', THREE)
+        before, repeated = self.files(), self.value('init', 'orders', '--servers', THREE)
+        self.assertEqual((False, before), (repeated['changed'], self.files()))
+        self.assertIn('192.0.2.3 is there already, but is revoked', repeated['notes'][-1])
         self.refused('init', 'orders', '--servers', '192.0.2.4', '--data-dir', '/srv/data')
         added = self.value('init', 'orders', '--servers', '192.0.2.1,192.0.2.4,192.0.2.5')
         self.assertEqual([4, 5], [server['id'] for server in added['servers']])

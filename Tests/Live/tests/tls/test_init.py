@@ -74,7 +74,7 @@ class Files(InitCase):
 
         self.ends(0, 'init', 'orders', '--clients', 'admin')
         self.assert_found('admin.pem is accepted', 'lost/localhost/zoo.cfg', '--client', 'orders/clients/admin/admin.pem',
-                          weight='right', code=0)
+                          weight='ok', code=0)
 
         shutil.copytree(lost / 'localhost', self.folder / 'orders' / 'localhost')
         self.assertTrue(self.value('init', 'orders')['changed'])

@@ -65,6 +65,7 @@ class Checklist(DeploymentCase):
         self.restart_each([*second, "sessionSecret.step=issue"], curator=curator)
         self.restart_each([*third, "sessionSecret.step=require"], "portUnification", curator)
 
+        app, jobs = (releases.tls_client(existing, name, timeout_milliseconds=40_000) for name in ("app", "jobs"))
         ((export, *commands, doctor),) = manual.blocks("tenants.md", "From an open site to an isolated one")
         environment = {**os.environ, **dict([export.removeprefix("export ").split("=")])}
         # Other checks would report this machine's disk, and the test's settings.
@@ -75,7 +76,6 @@ class Checklist(DeploymentCase):
             self.assertEqual(0, done.returncode, f"{command}: {done.stdout}{done.stderr}")
         self.assertEqual("", done.stdout)
 
-        app, jobs = (releases.tls_client(existing, name) for name in ("app", "jobs"))
         self.assertEqual(b"kept", app.call(*operations.get("/app/old")).body.buffer())
         self.assertEqual(rawclient.OK, app.create("/app/new").error)
         for request in (operations.get("/app/old"), operations.get("/app/new"), operations.create("/top")):

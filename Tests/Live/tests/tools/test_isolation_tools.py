@@ -83,9 +83,12 @@ class Init(IsolatedCase):
 
     def test_no_option_changes_the_isolation_of_an_existing_directory(self):
         self.init(*isolated.ONLY_A_CLOSED_ROOT)
-        for option in ("--isolated", "--no-isolated"):
-            self.ends(2, "init", "orders", "--clients", "reports", option, "--offline")
+        self.ends(2, "init", "orders", "--clients", "reports", "--isolated", "--offline")
         self.assertFalse((self.orders / "clients/reports").exists())
+        self.assertFalse(self.value("init", "orders", *isolated.ONLY_A_CLOSED_ROOT, "--offline")["changed"])
+
+        self.ends(0, "init", "apart")
+        self.ends(2, "init", "apart", "--clients", "reports", "--no-isolated", "--offline")
 
     def test_each_client_is_given_its_chroot_and_told_what_protects_it(self):
         for name, options, is_isolated in (("new", (), True), ("old", isolated.ONLY_A_CLOSED_ROOT, False)):

@@ -205,11 +205,15 @@ class Variations(LimitedCase):
         self.ends(0, *shlex.split(refusal.rpartition(": aviary ")[2]))
 
         notes = self.value("tenant", "add", "new", "--nodes", 2, *self.login())["notes"]
-        self.assertEqual(3, len(notes))
-        for note in notes:
+        *commands, secret, words = notes
+        self.assertEqual(3, len(commands))
+        for note in commands:
             self.ends(0, *shlex.split(note.partition(": aviary ")[2]))
 
-        self.assertNotIn("note:", self.tenant("add", "new", "--nodes", 2))
+        # These two take restarts.
+        self.assertIn("session secret", secret)
+        self.assertIn("may send hash", words)
+        self.assertEqual([secret, words], self.value("tenant", "add", "new", "--nodes", 2, *self.login())["notes"])
         client = self.connect("new")
         for path in ("/zookeeper", "/zookeeper/quota"):
             self.assertEqual(NO_AUTH, client.call(*isolated.set_acl(path, OPEN)).error, path)
