@@ -61,13 +61,13 @@ def admission(public_key: str) -> str:
         echo '{USER} ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/{USER}"""
 
 
-def describe_files(top: pathlib.Path, ignored: re.Pattern[str] | None = None) -> dict[str, tuple[int, ...]]:
-    """Each path below `top`, with values that differ after any write, even one of the same content."""
+def describe_files(top: pathlib.Path) -> dict[str, tuple[int, ...]]:
+    """Each lasting path below `top`, with values that differ after any write, even one of the same content."""
     found = {}
     for parent, folders, files in os.walk(top):
         for path in (pathlib.Path(parent, name) for name in folders + files):
             name = str(path.relative_to(top))
-            if not (ignored and ignored.match(name)):
+            if not VOLATILE.match(name):
                 status = path.lstat()
                 written = () if stat.S_ISDIR(status.st_mode) else (status.st_size, status.st_mtime_ns)
                 found[name] = (status.st_mode, status.st_uid, status.st_gid, *written)
@@ -145,6 +145,6 @@ class ManagedMachine(RootedHost):
 
     def files(self) -> dict[str, tuple[int, ...]]:
         """The files that differ from a fresh Debian's, except the volatile ones."""
-        changes = describe_files(pathlib.Path(f"/proc/{self.keeper.pid}/root{self.directory}/disk/changes"), VOLATILE)
+        changes = describe_files(pathlib.Path(f"/proc/{self.keeper.pid}/root{self.directory}/disk/changes"))
         # The overlay also copies the parents of a volatile file.
         return {name: value for name, value in changes.items() if not (MACHINE_ROOT / name).is_dir()}

@@ -257,19 +257,26 @@ class PlaybookCase(InstalledCase):
 
     def state(self) -> dict[str, object]:
         """The directory, each machine's files and processes, and the ensemble's members, settings and tenants."""
-        state: dict[str, object] = dict(managed.describe_files(self.orders))
+        # By content, because a repeated `tenant remove` writes the CA's revocation list again.
+        state: dict[str, object] = {str(path): (path.stat().st_mode, path.is_file() and path.read_bytes())
+                                    for path in self.orders.rglob("*")}
         for machine in self.managed_machines():
             state |= {f"{machine.name}:/{path}": value for path, value in machine.files().items()}
             state[f"events of {machine.name}"] = machine.events()
 
-        if serving := next(filter(self.mode, self.hosts), None):
-            client = self.connect(serving)
+        if self.hosts:
+            # A follower may not have noticed yet that the test has switched its leader off.
+            client = self.connect(self.leader())
             client.call(*operations.sync())
             for path in ("/", "/zookeeper/config", "/zookeeper/config/settings", "/zookeeper/quota"):
                 reply = client.call(*operations.exists(path))
                 state[f"node {path}"] = reply.body.stat() if reply.error == rawclient.OK else None
             client.close_session()
         return state
+
+    def mode(self, host: ManagedMachine) -> str | None:
+        """Does not wait for a machine that is switched off."""
+        return super().mode(host) if host.is_running() else None
 
     def ask(self, command: str) -> list[Any]:
         """The lines of JSON that a command prints for the administrator."""

@@ -23,6 +23,9 @@ class GuestMachine:
         self.guest, self.number, self.name, self.ip = guest, number, name, address
         self.run = guest.run
 
+    def is_running(self) -> bool:
+        return True
+
     def attempt(self, line: str) -> subprocess.CompletedProcess[str]:
         return subprocess.CompletedProcess(line, *self.guest.attempt(line))
 
