@@ -125,9 +125,11 @@ struct EnsembleCA {
         return try certificate.isListed(in: revocationPath)
     }
 
-    /// Adds these certificates to the revocation lists, and writes the lists.
+    /// Adds these certificates to the revocation lists, and writes the lists if they have changed.
     func revoke(_ certificates: [IssuedCertificate]) throws {
-        try FileText.replace(revocationPath, with: try revocationText(adding: certificates))
+        let text = try revocationText(adding: certificates)
+        if try FileText.read(revocationPath) == text { return }
+        try FileText.replace(revocationPath, with: text)
     }
 
     // MARK: Rotation

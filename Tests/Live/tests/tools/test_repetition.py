@@ -17,7 +17,8 @@ LIMITS = ("--connections", "--watches", "--ephemerals", "--nodes", "--bytes", "-
 class Repetition(isolated.IsolatedCase):
     def state(self):
         """Everything that these commands may change."""
-        files = {file: file.read_bytes() for file in self.orders.rglob("*") if file.suffix in (".pem", ".txt", ".md")}
+        files = {file: (file.read_bytes(), file.stat().st_mtime_ns)
+                 for file in self.orders.rglob("*") if file.suffix in (".pem", ".txt", ".md")}
         admin = self.members[0].connect("admin")
         tree = {path: (node["data"], node["acl"], node["mzxid"], node["aversion"])
                 for path, node in isolated.read_tree(admin, "/zookeeper").items() if "zookeeper_stats" not in path}
