@@ -108,7 +108,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
         let hash = id.split(separator: ":", maxSplits: 1).dropFirst().first ?? ""
         if Base64.decode(String(hash))?.count == digestAlgorithm.byteCount { return nil }
         return
-            "has no \(digestAlgorithm.rawValue) hash, so nobody can log in with it; make one with: "
+            "has no \(digestAlgorithm.rawValue) hash, so nobody can log in with it; write \(user):HASH, and make one with: "
             + "printf \(user):PASSWORD | openssl dgst -\(digestAlgorithm.openSSLName) -binary | base64"
     }
 

@@ -83,8 +83,14 @@ struct AdminTests {
                 #expect(types.updateValue(String(words[3]), forKey: String(words[2])) == nil)
             }
             for (name, type) in expected { #expect(types[name] == type, "\(name)") }
-            for name in types.keys where expected[name] == nil {
-                #expect(name.hasPrefix("aviary_"), "\(name)")
+
+            // ZooKeeper 3.10 has renamed each counter, and added some.
+            let renamed = expected.filter { $0.value == "counter" }.map { "\($0.key)_total" }
+            for name in renamed { #expect(types[name] == "counter", "\(name)") }
+            for name in types.keys where expected[name] == nil && !renamed.contains(name) {
+                #expect(
+                    ["aviary_", "op_count_", "ttl_node_"].contains(where: name.hasPrefix), "\(name)"
+                )
             }
         }
     }

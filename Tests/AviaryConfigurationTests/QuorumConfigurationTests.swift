@@ -216,6 +216,7 @@ struct `What a member is told` {
                 clientPortListenBacklog=-1
                 serverId=1
                 enforceQuota=false
+                hasSuperuser=false
                 ensembleSettings=/zookeeper/config/settings
                 ensembleSettings.zxid=0x0
                 initLimit=10

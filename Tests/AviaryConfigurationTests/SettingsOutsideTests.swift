@@ -37,7 +37,9 @@ struct `Settings outside of a zoo.cfg` {
             "metricsProvider.httpsPort=7443\nmetricsProvider.className=\(AdminConfiguration.prometheusProvider)"
         ),
     ])
-    func `an unknown key stops only a side with TLS, and its value is never shown`(key: String, use: String) throws {
+    func `an unknown key stops only a side with TLS, and its value is never shown`(
+        key: String, use: String
+    ) throws {
         let flag = "-Dzookeeper.\(key)=hunter2"
         for (line, environment) in [
             ("\(key)=hunter2", [:]), ("zookeeper.\(key)=hunter2", [:]), ("", ["JVMFLAGS": flag]),
@@ -52,15 +54,21 @@ struct `Settings outside of a zoo.cfg` {
     }
 
     @Test func `a client's keys and the other side's unknown ones stop no server`() throws {
-        let known = "secureClientPort=2281\nssl.client.keyStore.location=a\nssl.hostnameVerification=true"
+        let known =
+            "secureClientPort=2281\nssl.client.keyStore.location=a\nssl.hostnameVerification=true"
         #expect(try parse(known).warnings.isEmpty)
-        #expect(try parse("\(known)\nssl.quorum.newCheck=true").warnings.map(\.isUnknownKey) == [true])
+        #expect(
+            try parse("\(known)\nssl.quorum.newCheck=true").warnings.map(\.isUnknownKey) == [true])
     }
 
     @Test func `Java's check for revocation is not dropped where TLS is on`() throws {
         let environment = ["JVMFLAGS": "-Dcom.sun.net.ssl.checkRevocation=true"]
-        #expect(throws: ConfigurationError.self) { try parse("secureClientPort=2281", environment: environment) }
-        for lines in ["", "secureClientPort=2281\nssl.crlFile=a", "secureClientPort=2281\nssl.crl=false"] {
+        #expect(throws: ConfigurationError.self) {
+            try parse("secureClientPort=2281", environment: environment)
+        }
+        for lines in [
+            "", "secureClientPort=2281\nssl.crlFile=a", "secureClientPort=2281\nssl.crl=false",
+        ] {
             _ = try parse(lines, environment: environment)
         }
     }

@@ -143,6 +143,9 @@ struct StatisticsTests {
         for path in ["/a", "/missing"] { _ = client.get(path) }
 
         let counts = harness.core.statistics.operations
-        #expect([counts[.createSession], counts[.create], counts[.getData], counts.total] == [1, 1, 2, 4])
+        #expect(
+            [counts[.createSession], counts[.create], counts[.getData], counts.total] == [
+                1, 1, 2, 4,
+            ])
     }
 }

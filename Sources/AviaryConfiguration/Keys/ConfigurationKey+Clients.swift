@@ -91,7 +91,7 @@ extension ConfigurationKey {
             note: "Apache's default is 1000.")
         ConfigurationKey(
             "multiRead.maxResponseBytes",
-            .number(\.core.maximumMultiReadDataBytes, in: Int(Int32.min)...Int.max, of: "bytes"),
+            .number(\.core.maximumMultiReadDataBytes, in: -1...Int.max, of: "bytes"),
             "How much data one `multiRead` may return; 0: [as memory allows](applications.md#large-reads).",
             example: "67108864", note: "Apache's default is 64 MiB.")
         ConfigurationKey(

@@ -81,11 +81,12 @@ package struct ConfigurationText: Sendable {
     private func isolation(_ live: LiveSettings) -> String {
         let inherited = live.aclInheritance.text
         let schemes = configuration.security.requiredSchemes.map { "\($0)" }.joined(separator: ",")
+        let words = configuration.answeredWords.text
         let lines = [
             "enforceQuota=\(live.enforceQuota)\n",
             "hasSuperuser=\(configuration.security.hasSuperuser)\n",
             // Scripts take an answer that contains "whitelist" for a refusal.
-            "allowedWords=\(configuration.answeredWords.text)\n",
+            words.isEmpty ? "" : "allowedWords=\(words)\n",
             configuration.core.skipACL ? "skipACL=yes\n" : "",
             schemes.isEmpty ? "" : "enforce.auth.schemes=\(schemes)\n",
             inherited.isEmpty ? "" : "acl.inherit=\(inherited)\n", secrets?.text ?? "",

@@ -60,8 +60,10 @@ enum ForeignConfiguration {
             exists: { $0.hasPrefix(folder) && Files.exists($0) },
             readFile: { file throws(TextFileError) in
                 if let id = own?.server.id, id != 0, file.hasSuffix("/myid") { return "\(id)" }
+                // A folder that was copied back from its server has that server's dynamic file.
+                let copy = folder + (file.split(separator: "/").last ?? "")
                 do throws(TextFileError) {
-                    let content = try readTextFile(file)
+                    let content = try readTextFile(own != nil && Files.exists(copy) ? copy : file)
                     guard file.hasSuffix("/myid") else {
                         members += "\n" + content
                         return content

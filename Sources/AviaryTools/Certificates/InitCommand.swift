@@ -294,7 +294,9 @@ package struct InitCommand: AsyncParsableCommand {
             "--data-dir": dataDir.map { $0 == settings["dataDir"] },
             "--log-dir": logDir.map { $0 == settings["dataLogDir"] },
             "--metrics-port": metricsPort.map { metricsPorts.contains("\($0)") },
-            "--isolated": isolated.map { $0 == (settings[SessionSecretKeys.fileKey] != nil) },
+            "choice of isolation": isolated.map {
+                $0 == (settings[SessionSecretKeys.fileKey] != nil)
+            },
             "--closed-root": !closedRoot || ClientAccess(of: folders).isRootClosed,
         ]
         return agreements.first { $0.value == false }?.key

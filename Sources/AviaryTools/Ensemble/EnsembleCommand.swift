@@ -118,8 +118,8 @@ struct EnsembleChangeOptions: ParsableArguments {
 
     @Flag(
         help: ArgumentHelp(
-            "Print JSON objects, one per line: the plan, and each completed step. The first has changed, "
-                + "which holds if the exit status is 0."))
+            "Print JSON objects, one per line: the plan, and each completed step. The first has the field changed, "
+                + "which says whether a run that exits with 0 has changed the members."))
     var json = false
 
     @Option(

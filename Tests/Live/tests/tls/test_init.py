@@ -80,6 +80,13 @@ class Files(InitCase):
         self.assertTrue(self.value('init', 'orders')['changed'])
         self.assertNotIn('SERVER:', (self.folder / 'orders/clients/admin/README.md').read_text())
 
+    def test_a_folder_that_was_copied_back_with_a_dynamic_file_can_be_checked(self):
+        folder = self.init('--servers', ','.join(THREE), '--at', '/etc/aviary') / THREE[0]
+        text, dynamic = (folder / 'zoo.cfg').read_text(), 'zoo.cfg.dynamic.100000000'
+        (folder / dynamic).write_text(''.join(re.findall(r'(?m)^server\..*\n', text)))
+        (folder / 'zoo.cfg').write_text(re.sub(r'(?m)^server\..*\n', '', text) + f'dynamicConfigFile=/etc/aviary/{dynamic}\n')
+        self.findings('orders', code=0)
+
     def test_servers_that_have_certificates_get_none_from_new_cas(self):
         folder = self.init()
         refusal = self.run_tool('init', 'again', '--for', folder / 'localhost' / 'zoo.cfg')

@@ -9,7 +9,7 @@ import subprocess
 
 from harness import manual, operations, rawclient
 from harness.deployment import wait
-from harness.installed import ADMIN, InstalledCase
+from harness.installed import ADMIN, DATA, InstalledCase
 
 TRUST_FILES = ("clients-ca.pem", "clients-crl.pem", "members-ca.pem", "members-crl.pem")
 RELOADED = "reloaded the certificates"
@@ -38,7 +38,8 @@ class RunbookCase(InstalledCase):
                     file.write(self.in_folder(host, name).read_bytes())
 
         reloads = len({name.startswith("member") for name in names})
-        wait(lambda: all(host.log_text().count(RELOADED) >= before[host] + reloads for host in self.hosts), "the reloads")
+        for host in self.hosts:
+            wait(lambda host=host: host.log_text().count(RELOADED) >= before[host] + reloads, "the reloads")
 
     def assert_directory_works(self):
         """It can renew all certificates, the members elect a leader with those, and the tenant has kept its limit."""
@@ -66,9 +67,12 @@ class LostDirectory(RunbookCase):
             subprocess.run(["cp", "-r", host.path("/etc/aviary"), self.orders / host.name], check=True)
         for command in commands:
             self.workstation.run(command)
+        self.workstation.run("aviary certificates check orders")
         self.assert_directory_works()
 
     def test_new_cas_take_the_place_of_lost_ones(self):
+        self.workstation.run("aviary init orders --clients former; aviary certificates revoke orders former")
+        self.deliver(("clients-crl.pem",))
         self.workstation.run("mv orders lost")
         old = shutil.copy(self.deployed / "app/app.pem", self.folder / "old-app.pem")
 
@@ -91,6 +95,15 @@ class LostDirectory(RunbookCase):
         self.deliver(TRUST_FILES)
         for host in self.hosts:
             self.assertRaises(OSError, self.connect, host, old)
+
+        doctor = f"aviary doctor --seconds 0 --only revocations {ADMIN}"
+        self.workstation.run(doctor, code=1)
+        for host in self.hosts:
+            host.run("systemctl stop aviary")
+            host.run(f"rm -f {DATA}/revoked-clients {DATA}/revoked-members")
+            host.run("systemctl start aviary")
+            self.wait_until_serving()
+        self.workstation.run(doctor)
         self.assert_directory_works()
 
     def restart_in_turn_with_the_old_certificates(self):

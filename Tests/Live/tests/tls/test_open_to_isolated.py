@@ -59,7 +59,8 @@ class Checklist(DeploymentCase):
         steps = re.findall(r"(?s)```properties\n(.*?)```", (existing / "RESTARTS.md").read_text())
         first, second, third = (step.splitlines() for step in steps)
 
-        protection = ["sessionSecret.file=session-secret", "sessionSecret.step=accept", "4lw.commands.whitelist=srvr,mntr,conf"]
+        protection = ["sessionSecret.file=session-secret", "sessionSecret.step=accept",
+                      "4lw.commands.whitelist=srvr,mntr,conf"]
         self.restart_each([*first, *protection])
         curator = CuratorSession(self, ",".join(f"{host.ip}:2281" for host in self.hosts), existing / "clients/admin")
         self.restart_each([*second, "sessionSecret.step=issue"], curator=curator)
