@@ -27,6 +27,7 @@ from harness.managed import ManagedMachine
 
 PLAYBOOK = harness.ROOT / "Packaging/ansible/aviary.yml"
 ANSIBLE = dependencies.python_folder(dependencies.ANSIBLE)
+BACKUP = "/var/lib/aviary-backup"
 KEEPER = 20, "vault.example", "10.0.0.20"
 # The clients know all of these from their start, so they find a member after any change.
 SERVERS = {name: (number, name, address) for number, (name, address) in NAMES.items() if number <= 7}
@@ -345,6 +346,6 @@ class PlaybookCase(InstalledCase):
 
         # The backup follows the ensemble too, wherever its members are now.
         for name in self.keepers if self.writers else ():
-            search = f"aviary log /var/lib/aviary-backup | grep /app/{self.writer.acknowledged[-1]}"
+            search = f"aviary log {BACKUP} | grep /app/{self.writer.acknowledged[-1]}"
             harness.wait_until(lambda name=name, search=search: self.machine(name).attempt(search).returncode == 0,
                                2 * WAIT_SECONDS, "that the backup has the last write")

@@ -73,7 +73,7 @@ class Playbook(PackageCase, PlaybookCase):
         if not self.options.earlier:
             self.skipTest("pass --earlier")
         self.package = self.options.earlier
-        self.converge()
+        self.deploy_inventory()
         self.start_applications()
 
         self.package = self.options.package

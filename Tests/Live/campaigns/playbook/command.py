@@ -25,7 +25,7 @@ from harness import packages, playbook
 from harness.playbook import Run
 
 # About as many as the longest run has. If a run ends before its drawn task, another is drawn from its length.
-MAXIMUM_TASKS = 62
+MAXIMUM_TASKS = 64
 # Most tasks take less.
 TASK_SECONDS = 1.0
 

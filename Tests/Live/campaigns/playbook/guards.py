@@ -2,10 +2,12 @@
 
 import shutil
 import time
+from unittest import mock
 
 from campaigns.playbook import changes
 from campaigns.playbook.site import Site
 from harness.installed import DATA
+from harness.playbook import BACKUP
 
 
 def member_down(site: Site) -> None:
@@ -67,18 +69,34 @@ def emptied_machine(site: Site) -> None:
     site.apply(restarts=False)
 
 
-def wrong_settings(site: Site) -> None:
-    """An invalid value reaches no server's file, and a misspelled key is reported."""
-    site.settings["tickTime"] = "never"
-    with site.unchanged():
-        site.assert_stops("Write zoo.cfg")
-    del site.settings["tickTime"]
+def wrong_inventory(site: Site) -> None:
+    """A typo stops the run before it changes anything. An absent tenant that never existed gets a warning."""
+    mistakes = [
+        (site.variables, {"aviary_backup_keep": "14days"}, "Check the inventory"),
+        (site.variables, {"aviary_administrator": []}, "Refuse unknown variables"),
+        (site.tenants, {"app": {"conections": 5}}, "Refuse unknown variables"),
+        (site.settings, {"maxClientCnxs": 100}, "Refuse keys"),
+        (site.settings, {"tickTime": "never"}, "Write zoo.cfg"),
+    ]
+    for part, mistake, task in mistakes:
+        with mock.patch.dict(part, mistake), site.unchanged():
+            site.assert_stops(task)
 
-    site.settings["maxClientCnxs"] = 100
-    warnings = site.converge().output.partition("Show the warnings")[2].partition("TASK [")[0]
-    site.assertIn("maxClientCnxs", warnings)
-    del site.settings["maxClientCnxs"]
+    with mock.patch.dict(site.tenants, ap={"state": "absent"}), site.unchanged():
+        output = site.deploy_inventory().output
+    site.assertIn("never had a tenant ap.", output)
+    site.assertNotIn("Could not match supplied host pattern", output)
+
+
+def failing_backup(site: Site) -> None:
+    """A backup that ends soon after its start fails the run."""
+    keeper = site.machine(site.keepers[0])
+    keeper.run(f"systemctl stop aviary-backup; mv {BACKUP} /root/kept; mkdir {BACKUP}; touch {BACKUP}/other")
+    site.assert_stops("Check that the backup stays up")
+
+    keeper.run(f"systemctl stop aviary-backup; rm -r {BACKUP}; mv /root/kept {BACKUP}")
     site.converge()
 
 
-GUARDS = (member_down, stopped_service, lost_directory, other_directory, emptied_machine, wrong_settings)
+GUARDS = (member_down, stopped_service, lost_directory, other_directory, emptied_machine, wrong_inventory,
+          failing_backup)

@@ -35,3 +35,9 @@
     name: aviary-backup
     state: "{{ 'started' if aviary_program.rc == 0 else 'restarted' }}"
     enabled: true
+  register: aviary_started
+
+- name: Check that the backup stays up
+  ansible.builtin.shell: pid=$(systemctl show --property MainPID --value aviary-backup); sleep 5; test -d "/proc/$pid"
+  changed_when: false
+  when: aviary_started is changed  # noqa: no-handler

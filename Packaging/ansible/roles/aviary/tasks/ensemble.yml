@@ -48,7 +48,12 @@
       changed_when: aviary_removed.rc == 0 and (aviary_removed.stdout | from_json).changed
       failed_when: aviary_removed.rc != 0 and (aviary_removed.stdout | default('{}', true) | from_json).found | default(true)
 
-    # A limit that the inventory leaves out is lifted. An unknown key becomes an option that the command refuses.
+    - name: Warn of absent tenants that never existed
+      ansible.builtin.debug:
+        msg: "WARNING: the ensemble has never had a tenant {{ item }}. Is the name misspelled?"
+      loop: "{{ aviary_removed.results | selectattr('rc', 'defined') | selectattr('rc') | map(attribute='item.key') | list }}"
+
+    # A limit that the inventory leaves out is lifted.
     - name: Add tenants, and set their limits
       ansible.builtin.command:
         argv: >-

@@ -1,17 +1,7 @@
 ---
 # Each step looks at the machines, and not at what an earlier task has done. So the next run finishes an interrupted one.
-- name: Check the inventory
-  run_once: true  # noqa: run-once[task]
-  ansible.builtin.assert:
-    quiet: true
-    that:
-      - aviary_members | length >= 3
-      - aviary_directory is abs
-      - aviary_package is file
-      - aviary_settings is not string and aviary_administrators is not string
-      - aviary_settings | select('match', ' *(dataDir|dataLogDir|administrators|server[.][0-9]+) *=') | list == []
-      - aviary_members | intersect(groups['aviary_retired'] | default([])) == []
-      - aviary_tenants.backup is undefined
+- name: Refuse a mistaken inventory before any change
+  ansible.builtin.import_tasks: inventory.yml
 
 - name: Look for data
   ansible.builtin.stat:

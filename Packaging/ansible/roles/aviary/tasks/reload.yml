@@ -10,7 +10,7 @@
       register: aviary_reloaded
       changed_when: aviary_reloaded.rc == 0 and (aviary_reloaded.stdout | from_json).changed | bool
 
-    - name: Show the warnings about zoo.cfg, such as a misspelled key
+    - name: Show the warnings about zoo.cfg
       ansible.builtin.debug:
         msg: "{{ (aviary_reloaded.stdout | from_json).warnings }}"
       when: (aviary_reloaded.stdout | from_json).warnings != []

@@ -19,4 +19,6 @@ aviary_backup_env: |
   AVIARY_CLIENT_DIR=/etc/aviary/backup
   AVIARY_SERVER={{ aviary_members | map('regex_replace', '^(.*:.*)$', '[\\1]') | map('regex_replace', '$', ':2281') | join(',') }}
   BACKUP_KEEP={{ aviary_backup_keep }}
+aviary_variables: [aviary_directory, aviary_package, aviary_address, aviary_command, aviary_data_dir, aviary_log_dir, aviary_settings,
+                   aviary_administrators, aviary_tenants, aviary_renew_before, aviary_backup_keep, aviary_catch_up_seconds]
 aviary_limits: [requests_per_second, bytes_per_second, connections, watches, ephemerals, nodes, bytes]
