@@ -85,8 +85,8 @@ struct InitReport {
                 ? "Clients connect to \(connect) now."
                 : "\(root) is there already, and is not changed.")
         output.line(
-            "To add a server on the host of another, name that host once more. For new certificates, see "
-                + "aviary certificates renew.")
+            "To add a server on the host of another, name that host once for each of its servers, and "
+                + "once more. For new certificates, see aviary certificates renew.")
     }
 
     private func printSubtrees(_ output: Output) {

@@ -49,7 +49,7 @@ class Procedures(InstalledCase):
         ((shrink, revoke_others),) = manual.blocks(*SHRINK)
         ((_, grow),) = manual.blocks("security.md", "Add a server or client")
         printed = run(grow)
-        self.refused(self.workstation, grow)
+        self.assertIn("is not changed", run(grow))
         added = self.follow(printed, commands=False)
         for command in re.findall(r"(?m)^  (aviary ensemble .*)$", printed):
             self.twice(command)

@@ -1,5 +1,6 @@
 """The manual's checklist takes an open Apache ensemble to an isolated one, with three restarts of each member."""
 
+import json
 import os
 import re
 import secrets
@@ -75,11 +76,14 @@ class Checklist(DeploymentCase):
             done = subprocess.run([harness.BIN / "aviary", *shlex.split(command)[1:]], env=environment, cwd=self.folder,
                                   capture_output=True, text=True, check=False)
             self.assertEqual(0, done.returncode, f"{command}: {done.stdout}{done.stderr}")
-        self.assertEqual("", done.stdout)
+        # Only the test's own Curator has a node outside the applications' subtrees.
+        (finding,) = map(json.loads, done.stdout.splitlines())
+        self.assertIn("1 node, at or below /alive.", finding["problem"])
 
         self.assertEqual(b"kept", app.call(*operations.get("/app/old")).body.buffer())
         self.assertEqual(rawclient.OK, app.create("/app/new").error)
-        for request in (operations.get("/app/old"), operations.get("/app/new"), operations.create("/top")):
+        for request in (operations.get("/app/old"), operations.get("/app/new"), operations.create("/top"),
+                        operations.create("/zookeeper/quota/app")):
             self.assertEqual(rawclient.NO_AUTH, jobs.call(*request).error)
         self.assertRaises(ConnectionRefusedError, self.hosts[0].client)
         curator.assert_is_kept()

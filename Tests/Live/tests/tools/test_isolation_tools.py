@@ -134,11 +134,11 @@ class Init(IsolatedCase):
         self.assertEqual(rawclient.OK, app.create("/solr/live").error)
         self.assertEqual(rawclient.NO_AUTH, self.connect("jobs").call(*operations.get("/solr/live")).error)
 
-    def test_a_host_that_has_a_server_gets_another_as_the_refusal_says(self):
+    def test_a_host_that_has_a_server_gets_another_as_the_message_says(self):
         self.ends(0, "init", "local", "--servers", "localhost,localhost,localhost")
-        run = self.run_tool("init", "local", "--servers", "localhost", "--offline")
-        self.assertEqual(2, run.returncode)
-        self.assertIn("once for each server that it has, and once more", run.stderr)
+        printed = self.ends(0, "init", "local", "--servers", "localhost", "--offline")
+        self.assertIn("name that host once for each of its servers, and once more", printed)
+        self.assertFalse((self.folder / "local/localhost-4").exists())
         self.ends(0, "init", "local", "--servers", ",".join(["localhost"] * 4), "--offline")
         self.assertTrue((self.folder / "local/localhost-4/zoo.cfg").exists())
 

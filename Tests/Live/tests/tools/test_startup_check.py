@@ -18,6 +18,10 @@ FILES = {"java.security.auth.login.config": "jaas", "java.security.krb5.conf": "
          "dynamicConfigFile": "members", "audit.file": "audit.log", "sessionSecret.file": "secret",
          "sessionSecret.otherFile": "secret",
          **{f"{side}.{key}": file for side in SIDES for key, file in STORES.items()}}
+# These take the place of the stores above, so only their own cases set them.
+ROLE_FILES = {f"{side}.{role}.{key}": STORES[key] for side in SIDES[:2]
+              for role, store in (("client", "keyStore"), ("server", "trustStore"))
+              for key in (f"{store}.location", f"{store}.passwordPath")}
 FAULTS = {"missing/file": None, "empty": b"", "corrupt": bytes(range(256)), "wrong-password": b"figs"}
 
 
@@ -63,14 +67,16 @@ class Files(ToolCase):
     def test_the_check_and_the_server_agree_on_every_broken_file(self):
         keys = re.findall(r"(?m)^\| `(\S+(?:[lL]ocation|dPath|[fF]ile|\.conf|\.config))`",
                           self.ends(0, "config", "--keys"))
-        self.assertEqual(set(FILES), set(keys))
+        self.assertEqual({*FILES, *ROLE_FILES}, set(keys))
         self.configure({})
         self.assertTrue(self.starts(), self.run_tool("config", "check", "zoo.cfg"))
         for key, (name, content) in itertools.product(keys, FAULTS.items()):
             with self.subTest(key=key, fault=name):
                 if content is not None:
                     (self.folder / name).write_bytes(content)
-                self.configure({key.replace("keyLocation", "location"): "server.pem", key: name})
+                store = {each: file for each, file in ROLE_FILES.items() if each.startswith(key.rpartition(".")[0])}
+                self.configure({**(store if key in store else {}), key.replace("keyLocation", "location"): "server.pem",
+                                key: name})
                 before = self.listing()
                 check = self.run_tool("config", "check", "zoo.cfg")
                 self.assertEqual(before, self.listing())

@@ -205,7 +205,8 @@ class Variations(LimitedCase):
         self.ends(0, *shlex.split(refusal.rpartition(": aviary ")[2]))
 
         notes = self.value("tenant", "add", "new", "--nodes", 2, *self.login())["notes"]
-        *commands, secret, words = notes
+        commands = [note for note in notes if ": aviary " in note]
+        secret, words = (note for note in notes if note not in commands)
         self.assertEqual(3, len(commands))
         for note in commands:
             self.ends(0, *shlex.split(note.partition(": aviary ")[2]))
