@@ -85,6 +85,7 @@ def parse():
     parser.add_argument("--list", action="store_true", help="print the names of the cases")
     parser.add_argument("--package", type=existing_file, metavar="DEB", help="test this instead of the release build")
     parser.add_argument("--earlier", type=existing_file, metavar="DEB", help="the package to upgrade from")
+    parser.add_argument("--ansible", metavar="PROGRAM", help="use this ansible-playbook instead of the tests' own")
     parser.add_argument("--emulate", action="store_true", help="do without KVM, which may hang in a virtual machine")
     parser.add_argument("--cuts", type=int, default=30, help="the power cuts of each case (30)")
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 32), help="for the writes and the cuts")

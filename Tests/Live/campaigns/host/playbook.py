@@ -42,6 +42,7 @@ class Playbook(PackageCase, PlaybookCase):
     def setUp(self) -> None:
         PackageCase.setUp(self)
         PlaybookCase.setUp(self)
+        self.ansible = self.options.ansible
         self.settings = dict(line.split("=") for line in SLOW_MEMBERS)
         self.keepers = self.members[:1]
 
