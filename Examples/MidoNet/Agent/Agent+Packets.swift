@@ -59,7 +59,10 @@ extension Agent {
                 tunnel.send(
                     .tunnelKey(flow.tunnelKey, origin: key, received: flow.received), to: peer)
             }
-            if key.tracked == connection.sent { save(connection) }
+            // A connection is stored with its first packet, so most replies need no second write.
+            if key.tracked == connection.sent || !connections.isNew(connection, at: .now) {
+                save(connection)
+            }
         } catch {
             switch error {
             case .dropped(_, let icmp): flow.icmp = icmp

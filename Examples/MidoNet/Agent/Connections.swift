@@ -21,7 +21,10 @@ struct Connections {
     /// be used again while its old connection is still stored, and a restart could load the old one.
     static let lifetime = Connection.storedLifetime + .seconds(30)
 
-    private var entries: [PortPacket: (connection: Connection, end: ContinuousClock.Instant)] = [:]
+    private var entries:
+        [PortPacket: (
+            connection: Connection, start: ContinuousClock.Instant, end: ContinuousClock.Instant
+        )] = [:]
 
     subscript(key: PortPacket) -> Connection? { entries[key.tracked]?.connection }
 
@@ -44,8 +47,14 @@ struct Connections {
             changed = connection.keys + connection.keys.flatMap { self[$0]?.keys ?? [] }
         }
         for key in changed { entries[key] = nil }
-        for key in connection.keys { entries[key] = (connection, now + Self.lifetime) }
+        let start = entries[connection.sent]?.start ?? now
+        for key in connection.keys { entries[key] = (connection, start, now + Self.lifetime) }
         return changed
+    }
+
+    /// Whether this agent has known the connection for less than a flow's lifetime.
+    func isNew(_ connection: Connection, at now: ContinuousClock.Instant) -> Bool {
+        entries[connection.sent].map { now - $0.start < FlowCache.lifetime } ?? false
     }
 
     mutating func remove(_ connection: Connection) {

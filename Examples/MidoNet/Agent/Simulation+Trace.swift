@@ -16,7 +16,7 @@ extension Simulation {
                 // A machine resolves any other address with ARP, and the agent answers if nobody does.
                 let bridge = try BridgeView(of: network, in: known)
                 let isGroup = bridge.isGroup(sent.packet.destination.address)
-                isFlooded = try !takesFlow(sent, to: isGroup ? .broadcast : .agent, bridge)
+                isFlooded = !takesFlow(sent, to: isGroup ? .broadcast : .agent, bridge)
                 if isFlooded { return try traceFlood(of: sent, bridge) }
             }
             if try VTEPPort.network(of: run(sent).egress) == nil { return ("delivered", true) }

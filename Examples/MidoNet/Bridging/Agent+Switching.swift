@@ -47,7 +47,7 @@ extension Agent {
         case .ipv4(let packet):
             let flow = try bridgePorts[ingress, default: .init()].fragments.flow(of: packet)
             let sent = PortPacket(packet: flow, port: ingress.id)
-            if try Simulation(known: known, connections: connections)
+            if Simulation(known: known, connections: connections)
                 .takesFlow(sent, to: frame.destination, bridge)
             {
                 // A machine behind a VTEP reaches no router.

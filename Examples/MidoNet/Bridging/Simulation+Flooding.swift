@@ -3,7 +3,7 @@ import MidoNetStorage
 /// Flooding is no way around a firewall: a copy reaches a machine only if a packet for it would.
 extension Simulation {
     /// A flow goes by the packet's IP address. All other packets are flooded by their MAC address.
-    func takesFlow(_ sent: PortPacket, to mac: MACAddress, _ bridge: BridgeView) throws -> Bool {
+    func takesFlow(_ sent: PortPacket, to mac: MACAddress, _ bridge: BridgeView) -> Bool {
         // A packet for a port goes only there, whatever MAC address the sender has chosen.
         let address = sent.packet.destination.address
         if mac == .agent || bridge.reserved.contains(address) { return true }
@@ -14,12 +14,9 @@ extension Simulation {
         if bridge.isFree(address) {
             return sent.port != bridge.vtepPort && (isReply || holder == bridge.vtepPort)
         }
-        if bridge.network.subnet.contains(address) || bridge.isGroup(address) { return false }
 
-        // A default route may lead through any machine's address, and other networks have ports too.
-        guard holder == nil, let id = bridge.network.router else { return holder != nil }
-        var lookup = self
-        return try lookup.network(of: address, on: known.need(.router(id))) != nil
+        // A default route may lead through any machine's address, also one that the bridge has forgotten.
+        return !bridge.network.subnet.contains(address) && !bridge.isGroup(address)
     }
 
     /// - Returns: whether the network's VTEPs may get the packet too.

@@ -7,6 +7,12 @@ import Testing
 @testable import MidoNet
 @testable import MidoNetStorage
 
+extension Agent {
+    fileprivate func remember(_ connection: Connection, since time: ContinuousClock.Instant) {
+        connections.learn(connection, at: time)
+    }
+}
+
 @Suite(.timeLimit(.minutes(1)))
 struct FlowStateTests {
     @Test
@@ -97,6 +103,30 @@ struct FlowStateTests {
                     let arrived = try await client.deliveries.first()
                     #expect(arrived == PortPacket(packet: packet.reply, port: "10.0.0.2"))
                 }
+            }
+        }
+    }
+
+    @Test func `a reply renews the stored state, unless its connection has just begun`()
+        async throws
+    {
+        try await Lab.withLab { lab in
+            let (new, old) = (
+                request("10.0.0.2", "10.0.0.3", from: 1), request("10.0.0.2", "10.0.0.3", from: 2)
+            )
+            _ = try await lab.pretend("host-1", ports: ["10.0.0.2"])
+            try await lab.withAgent("host-2", ports: ["10.0.0.3"]) { agent in
+                for (packet, age) in [(new, Duration.zero), (old, FlowCache.lifetime)] {
+                    await agent.remember(
+                        Connection(packet, from: "10.0.0.2", to: "10.0.0.3"), since: .now - age)
+                    await agent.send(packet.reply, from: "10.0.0.3")
+                }
+
+                let saved = ExpiringState(lab.zk, at: Lab.root / "flow-state", ttl: .seconds(60))
+                try await eventually("one is saved") {
+                    try await !saved.values(in: "10.0.0.3").isEmpty
+                }
+                #expect(try await Array(saved.values(in: "10.0.0.3").keys) == ["\(old)"])
             }
         }
     }

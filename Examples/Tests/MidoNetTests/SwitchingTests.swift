@@ -203,6 +203,20 @@ struct SwitchingTests {
         }
     }
 
+    /// Its gateway may be an idle machine, whose MAC address the bridge has forgotten.
+    @Test func `a packet for the outside takes a flow, whatever its MAC address`() async throws {
+        try await Lab.withMachines { _, agents, a, b, c in
+            a.send(try a.udp(to: "192.0.2.1", 1, at: nobody))
+            a.send(try a.udp(to: "10.0.0.77", 2, at: nobody))
+
+            try await eventually("the second is flooded") {
+                b.services.contains(2) && c.services.contains(2)
+            }
+            #expect([b.services, c.services] == [[2], [2]])
+            try await eventually("the first has a flow") { await agents[0].flows.count == 1 }
+        }
+    }
+
     @Test func `trace shows which ports get a broadcast or multicast`() async throws {
         try await Lab.withMachines { lab, _, a, b, c in
             for (port, rule) in [(a, "reject out port 5"), (c, "allow in port 5353")] {
