@@ -141,7 +141,8 @@ extension ZooKeeperError {
         case .nodeExists: "the node exists already"
         case .badVersion: "the version has changed; read again"
         case .notEmpty: "the node has children; delete them first"
-        case .noAuth: "the node's ACL does not allow it; authenticate with addAuth"
+        case .noAuth:
+            "the node's ACL does not allow this client; does the connect string lack its chroot, or the client its login?"
         case .invalidACL: "the ACL is not valid, or needs an authenticated client"
         case .badArguments: "the path or another argument is not valid"
         case .noChildrenForEphemerals: "ephemeral nodes cannot have children"

@@ -64,7 +64,7 @@ extension Operation {
 extension Path {
     /// The error message for a missing chroot.
     package var absence: String {
-        "the chroot \(AddressText.hidingOptions(in: description)) does not exist; create that node in a session without a chroot"
+        "the chroot \(AddressText.hidingOptions(in: description)) does not exist; check its spelling, or have an administrator create that node"
     }
 }
 
