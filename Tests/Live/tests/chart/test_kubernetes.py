@@ -9,6 +9,9 @@ from harness import certificates, control_plane, marks, rawclient
 from harness.chart import ChartCase, wait
 from harness.control_plane import CHART
 
+# One test expects this phrase, so another cannot miss it because it has been reworded.
+BOOTSTRAPPED = "bootstrapped a new ensemble"
+
 
 @marks.only_aviary
 @control_plane.needs_kubernetes
@@ -100,7 +103,7 @@ class Chart(ChartCase):
         self.wait_for_log(0, "waiting for pods that may have data")
         self.resume(1, 2)
         self.assert_healthy(3)
-        self.assertNotIn("founded", self.pod(0).log.read_text())
+        self.assertNotIn(BOOTSTRAPPED, self.pod(0).log.read_text())
 
     @marks.only_in_full
     def test_two_empty_pods_wait_for_the_one_with_data(self):
@@ -152,7 +155,7 @@ class Chart(ChartCase):
         self.wait_for_log(0, "no pod has data; waiting")
         self.assertEqual([], self.workload.violations)
         self.upgrade(bootstrap=True)
-        self.assertIn("bootstrapped a new ensemble", self.pod(0).log.read_text())
+        self.assertIn(BOOTSTRAPPED, self.pod(0).log.read_text())
         self.assertEqual([1, 2, 3], self.workload.voters(self.pod(1)))
 
     # Takeover
