@@ -40,6 +40,15 @@ public struct LeaderLatch: Sendable {
             options)
     }
 
+    /// An election whose nodes are named for Curator's `LeaderLatch`, for kazoo's `Election`, or for both.
+    package init(
+        _ zk: ZooKeeper, at path: Path, id: String?, names: LockLayout, options: LockOptions
+    ) {
+        var options = options
+        options.data = id ?? options.data
+        queue = LockQueue(zk, path, .latch, names, options)
+    }
+
     /// Waits for leadership, runs `body` while this process leads, and resigns. Calling the method
     /// again rejoins the election at the end of the queue.
     ///

@@ -9,7 +9,8 @@ package struct ElectCommand: AsyncParsableCommand {
         abstract: "Run a command on the current leader.",
         discussion: """
             Of all instances with the same path, one runs its command. When the command ends, or \
-            the machine fails, the next instance leads. Curator's LeaderLatch takes part as well.
+            the machine fails, the next instance leads. Curator's LeaderLatch or kazoo's Election can \
+            take part as well.
 
             If the lead is lost, the command and all processes that it started are ended before \
             another instance leads. In the command's environment, AVIARY_TOKEN is the term, which \
@@ -34,6 +35,9 @@ package struct ElectCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("The id that others see.", valueName: "text"))
     var id: String?
 
+    @Option(help: "Whose clients the leader excludes.")
+    var layout = HoldingRun.Layout.both
+
     @Argument(help: "The path of the election, which is created if necessary.")
     var path: String
 
@@ -44,10 +48,10 @@ package struct ElectCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (path, id) = (Path(path), id)
+        let (path, id, names) = (Path(path), id, layout.names)
         let timeout = timeout?.duration
-        let run = HoldingRun(command: command, path: path) { zk, options, body in
-            try await LeaderLatch(zk, at: path, id: id, options: options).run(
+        let run = HoldingRun(command: command, path: path, layout: layout) { zk, options, body in
+            try await LeaderLatch(zk, at: path, id: id, names: names, options: options).run(
                 timeout: timeout, body)
         }
         try await run.run(servers.options())

@@ -36,8 +36,26 @@ struct HoldingRun: Sendable {
         cannot be run; 127 it does not exist; 2 wrong usage.
         """
 
+    /// Which library's naming scheme the nodes use.
+    enum Layout: String, CaseIterable, ExpressibleByArgument {
+        case curator, kazoo, both
+
+        var names: LockLayout {
+            switch self {
+            case .curator: .curator
+            case .kazoo: .kazoo
+            case .both: .both
+            }
+        }
+
+        /// kazoo does not create a parent again that the server has removed. Otherwise parents are
+        /// containers, or a lock for each job would leave a node behind.
+        var parents: Parents { self == .kazoo ? .persistent : .container }
+    }
+
     let command: JobOptions
     let path: Path
+    let layout: Layout
     /// Acquires the lock or leadership, runs the closure, and releases it.
     let hold:
         @Sendable (ZooKeeper, LockOptions, @escaping @Sendable (Grant) async throws -> Int32)
@@ -92,8 +110,8 @@ struct HoldingRun: Sendable {
     private func run(_ job: Job, _ zk: ZooKeeper) async throws -> Int32 {
         let hasLogin = zk.configuration.hasLogin
         return try await withTaskCancellationHandler {
-            try await hold(zk, LockOptions(acl: hasLogin ? inheritedACL(zk) : ACL.clientDefault)) {
-                grant in
+            let acl = hasLogin ? try await inheritedACL(zk) : ACL.clientDefault
+            return try await hold(zk, LockOptions(parents: layout.parents, acl: acl)) { grant in
                 // If contact with the servers is lost, the body is cancelled after half the session
                 // timeout, and must have ended by three quarters of the timeout.
                 try await job.run(

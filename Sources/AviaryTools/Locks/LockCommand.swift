@@ -32,19 +32,6 @@ package struct LockCommand: AsyncParsableCommand {
                   On other servers, with paths below /app.
             """)
 
-    /// Which library's naming scheme the lock's nodes use.
-    enum Layout: String, CaseIterable, ExpressibleByArgument {
-        case curator, kazoo, both
-
-        var layout: LockLayout {
-            switch self {
-            case .curator: .curator
-            case .kazoo: .kazoo
-            case .both: .both
-            }
-        }
-    }
-
     @OptionGroup var servers: AuthenticatedServers
 
     @Option(help: ArgumentHelp("The limit for getting the lock.", valueName: "duration"))
@@ -57,7 +44,7 @@ package struct LockCommand: AsyncParsableCommand {
     var write = false
 
     @Option(help: "Whose clients the lock excludes.")
-    var layout = Layout.both
+    var layout = HoldingRun.Layout.both
 
     @Argument(help: "The lock's path, which is created if necessary.")
     var path: String
@@ -70,9 +57,10 @@ package struct LockCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (path, layout, read, write) = (Path(path), layout.layout, read, write)
+        let (path, layout, read, write) = (Path(path), layout.names, read, write)
         let timeout = timeout?.duration
-        let run = HoldingRun(command: command, path: path) { zk, options, body in
+        let run = HoldingRun(command: command, path: path, layout: self.layout) {
+            zk, options, body in
             if !read && !write {
                 return try await Lock(zk, at: path, layout: layout, options: options).withLock(
                     timeout: timeout, body)

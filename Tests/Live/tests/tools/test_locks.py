@@ -275,6 +275,45 @@ class Commands(LockCase):
         self.assertEqual(int(output), waiter['token'])
         self.assertGreater(waiter['token'], leader['token'])
 
+    @needs_kazoo
+    def test_kazoo_wins_no_election_while_the_command_leads(self):
+        client = harness.optional('kazoo.client').KazooClient(self.hosts)
+        self.addCleanup(client.stop)
+        client.start()
+        election = client.Election(self.path, 'kazoo').lock
+
+        leader = self.holder('--id', 'first', self.path, command='elect')
+        self.assertFalse(election.acquire(blocking=False))
+        self.assertEqual(['first'], election.contenders())
+        leader.communicate('\n', timeout=20)
+
+        self.assertTrue(election.acquire(timeout=20))
+        self.assertEqual(124, self.run_aviary('--timeout', 0, self.path, '--', 'true', command='elect')[0])
+
+    @needs_curator
+    def test_a_latch_of_curator_waits_for_the_command_and_lists_it_twice(self):
+        leader = self.holder('--id', 'first', self.path, command='elect')
+        latch = subprocess.Popen(['java', *harness.QUICK_JVM, '-Dlog4j2.level=OFF',
+                                  *peers.java_class('LatchCandidate', CURATOR_JARS), self.hosts, self.path],
+                                 stdout=subprocess.PIPE, text=True)
+        self.addCleanup(self.end, latch)
+        self.assertEqual('first leads among first curator first\n', latch.stdout.readline())
+        leader.communicate('\n', timeout=20)
+        self.assertEqual('curator leads among curator\n', latch.stdout.readline())
+
+    def test_only_the_layout_of_kazoo_creates_parents_that_stay(self):
+        client = self.server.client(ping_seconds=1)
+        self.addCleanup(client.abandon)
+        for command in ('lock', 'elect'):
+            for layout in ('kazoo', 'both', 'curator'):
+                path = f'{self.path}-{command}-{layout}'
+                self.assertEqual(0, self.run_aviary('--layout', layout, path, '--', 'true', command=command)[0])
+            wait_until(lambda command=command: all(
+                client.call(rawclient.EXISTS, rawclient.watch_record(f'{self.path}-{command}-{layout}')).error
+                for layout in ('both', 'curator')), what='that the idle containers are removed')
+            kept = client.call(rawclient.EXISTS, rawclient.watch_record(f'{self.path}-{command}-kazoo'))
+            self.assertEqual(rawclient.OK, kept.error)
+
 
 class ContentionOverTLS(harness.options.OverTLS, Contention):
     pass
