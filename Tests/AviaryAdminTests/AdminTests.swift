@@ -85,7 +85,8 @@ struct AdminTests {
             for (name, type) in expected { #expect(types[name] == type, "\(name)") }
 
             // ZooKeeper 3.10 has renamed each counter, and added some.
-            let renamed = expected.filter { $0.value == "counter" }.map { "\($0.key)_total" }
+            let renamed = expected.filter { $0.value == "counter" && !$0.key.hasSuffix("_total") }
+                .map { "\($0.key)_total" }
             for name in renamed { #expect(types[name] == "counter", "\(name)") }
             for name in types.keys where expected[name] == nil && !renamed.contains(name) {
                 #expect(

@@ -13,7 +13,7 @@ SESSION_SECONDS = 4.0
 
 
 class LockCase(harness.ServerCase):
-    settings = ('tickTime=500', 'minSessionTimeout=1000', 'znode.container.checkIntervalMs=500')
+    settings = ('tickTime=500', 'minSessionTimeout=1000')
 
     def setUp(self):
         super().setUp()

@@ -301,6 +301,11 @@ class Commands(LockCase):
         leader.communicate('\n', timeout=20)
         self.assertEqual('curator leads among curator\n', latch.stdout.readline())
 
+
+@needs_aviary
+class Parents(LockCase):
+    settings = (*LockCase.settings, f'{ensembles.REAPER}=500')
+
     def test_only_the_layout_of_kazoo_creates_parents_that_stay(self):
         client = self.server.client(ping_seconds=1)
         self.addCleanup(client.abandon)
