@@ -35,6 +35,12 @@ package struct CertificateAuthority: Sendable {
     /// How far certificates are backdated, to allow for clock skew.
     static let leeway: TimeInterval = 3600
 
+    /// The start of a new certificate's validity, in whole seconds. X509 would round a fraction
+    /// to the nearest second, and so could record a time after the certificate was issued.
+    private static func backdatedNow() -> Date {
+        Date(timeIntervalSince1970: Date().timeIntervalSince1970.rounded(.down) - leeway)
+    }
+
     /// Creates a self-signed CA.
     package init(_ name: String, organization: String) throws {
         key = Certificate.PrivateKey(P256.Signing.PrivateKey())
@@ -43,7 +49,7 @@ package struct CertificateAuthority: Sendable {
             CommonName(name)
         }
         let identifier = SubjectKeyIdentifier(hash: key.publicKey)
-        let start = Date().addingTimeInterval(-Self.leeway)
+        let start = Self.backdatedNow()
         certificate = try Certificate(
             version: .v3, serialNumber: Certificate.SerialNumber(), publicKey: key.publicKey,
             notValidBefore: start,
@@ -138,7 +144,7 @@ package struct CertificateAuthority: Sendable {
     ) throws -> String {
         let own = Certificate.PrivateKey(P256.Signing.PrivateKey())
         let issuer = SubjectKeyIdentifier(hash: key.publicKey)
-        let start = Date().addingTimeInterval(-Self.leeway)
+        let start = Self.backdatedNow()
         let end = start.addingTimeInterval(Self.maximumDays * Self.day - 1)
         let issued = try Certificate(
             version: .v3, serialNumber: Certificate.SerialNumber(), publicKey: own.publicKey,

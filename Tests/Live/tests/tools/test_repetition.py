@@ -85,7 +85,9 @@ class Repetition(isolated.IsolatedCase):
         self.assertEqual((False, []), reload())
 
     def check_renewal(self):
-        # A certificate records the second in which it was issued.
+        # A certificate records the second in which it was issued, also if that second was nearly over.
+        time.sleep((0.55 - time.time()) % 1)
+        self.value("certificates", "renew", "orders", "--all")
         time.sleep(1)
         command = ("certificates", "renew", "orders", "--issued-before", int(time.time()))
         self.assertEqual([True, False], [self.value(*command)["changed"] for _ in range(2)])
