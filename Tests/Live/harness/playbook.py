@@ -258,9 +258,9 @@ class PlaybookCase(InstalledCase):
 
     def state(self) -> dict[str, object]:
         """The directory, each machine's files and processes, and the ensemble's members, settings and tenants."""
-        # By content, because a repeated `tenant remove` writes the CA's revocation list again.
-        state: dict[str, object] = {str(path): (path.stat().st_mode, path.is_file() and path.read_bytes())
-                                    for path in self.orders.rglob("*")}
+        state: dict[str, object] = {
+            str(path): (path.stat().st_mode, path.is_file() and (path.stat().st_mtime_ns, path.read_bytes()))
+            for path in self.orders.rglob("*")}
         for machine in self.managed_machines():
             state |= {f"{machine.name}:/{path}": value for path, value in machine.files().items()}
             state[f"events of {machine.name}"] = machine.events()
