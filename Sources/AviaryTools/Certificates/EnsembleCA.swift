@@ -127,9 +127,7 @@ struct EnsembleCA {
 
     /// Adds these certificates to the revocation lists, and writes the lists if they have changed.
     func revoke(_ certificates: [IssuedCertificate]) throws {
-        let text = try revocationText(adding: certificates)
-        if try FileText.read(revocationPath) == text { return }
-        try FileText.replace(revocationPath, with: text)
+        try FileText.update(revocationPath, to: revocationText(adding: certificates))
     }
 
     // MARK: Rotation

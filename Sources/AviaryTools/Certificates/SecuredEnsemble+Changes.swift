@@ -172,7 +172,7 @@ extension SecuredEnsemble {
     ) throws -> [String] {
         try certificateFiles.filter { $0.side == side }.compactMap { file in
             guard let (path, text) = try content(file) else { return nil }
-            if try FileText.read(path) != text { try FileText.replace(path, with: text) }
+            try FileText.update(path, to: text)
             return file.isActive ? path : nil
         }
     }

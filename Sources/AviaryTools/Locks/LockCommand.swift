@@ -57,15 +57,15 @@ package struct LockCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (path, layout, read, write) = (Path(path), layout.names, read, write)
+        let (path, names, read, write) = (Path(path), layout.names, read, write)
         let timeout = timeout?.duration
-        let run = HoldingRun(command: command, path: path, layout: self.layout) {
+        let run = HoldingRun(command: command, path: path, layout: layout) {
             zk, options, body in
             if !read && !write {
-                return try await Lock(zk, at: path, layout: layout, options: options).withLock(
+                return try await Lock(zk, at: path, layout: names, options: options).withLock(
                     timeout: timeout, body)
             }
-            let lock = ReadWriteLock(zk, at: path, layout: layout, options: options)
+            let lock = ReadWriteLock(zk, at: path, layout: names, options: options)
             return read
                 ? try await lock.withReadLock(timeout: timeout, body)
                 : try await lock.withWriteLock(timeout: timeout, body)
