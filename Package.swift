@@ -118,9 +118,9 @@ let nioSSLVersions: Range<Version> =
 let package = Package(
     name: "aviary",
     platforms: [.macOS(.v15), .iOS(.v18), .tvOS(.v18), .watchOS(.v11), .visionOS(.v2)],
+    // Only what builds with every set of traits: after `swift run`, SwiftPM 6.3 also builds the programs that an application's
+    // dependencies list here. In a clone, it makes a product of each executable target by itself.
     products: [
-        .executable(name: "aviary", targets: ["aviary"]),
-        .executable(name: "aviary-server", targets: ["AviaryServerProgram"]),
         .library(name: "AviaryClient", targets: ["AviaryClient"]),
         .library(name: "AviaryRecipes", targets: ["AviaryRecipes"]),
         .library(name: "AviaryTesting", targets: ["AviaryTesting"]),
@@ -245,7 +245,7 @@ let package = Package(
             swiftSettings: strict + unoptimized),
         // The README's first build. Scripts/check keeps the client and the tools out of it.
         .executableTarget(
-            name: "AviaryServerProgram", dependencies: ["AviaryLaunch", arguments],
+            name: "aviary-server", dependencies: ["AviaryLaunch", arguments],
             swiftSettings: strict + unoptimized, linkerSettings: standsAlone),
         .executableTarget(
             name: "aviary",

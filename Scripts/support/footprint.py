@@ -46,6 +46,8 @@ def compiled_for(product: str, manifest: Manifest) -> set[str]:
     """The targets and packages that a product needs, with every trait on."""
     dependencies = {target["name"]: target["dependencies"] for target in manifest["targets"]}
     pending = [name for each in manifest["products"] if each["name"] == product for name in each["targets"]]
+    # SwiftPM makes a product of each executable target.
+    pending += [each["name"] for each in manifest["targets"] if each["name"] == product and each["type"] == "executable"]
     if not pending:
         raise LookupError(f"Package.swift has no product {product}")
 
@@ -59,8 +61,11 @@ def compiled_for(product: str, manifest: Manifest) -> set[str]:
 
 
 def problems(manifest: Manifest) -> list[str]:
-    return [f"{product} must build without {name}"
-            for product, excluded in EXCLUDED.items() for name in sorted(compiled_for(product, manifest) & excluded)]
+    found = [f"{product} must build without {name}"
+             for product, excluded in EXCLUDED.items() for name in sorted(compiled_for(product, manifest) & excluded)]
+    # An application's `swift build` may build any listed program, also with the traits off that the program needs.
+    return found + [f"the program {each['name']} must not be listed among the products"
+                    for each in manifest["products"] if "executable" in each["type"]]
 
 
 def main() -> None:

@@ -31,6 +31,11 @@ class Footprint(unittest.TestCase):
         self.assertEqual(["aviary-server must build without AviaryClient"],
                          self.problems_with("AviaryLaunch", {"byName": ["AviaryClient", None]}))
 
+    def test_applications_are_offered_no_program(self):
+        program = {"name": "aviary", "targets": ["aviary"], "type": {"executable": None}}
+        self.assertEqual(["the program aviary must not be listed among the products"],
+                         footprint.problems(self.manifest | {"products": [*self.manifest["products"], program]}))
+
     def test_a_renamed_product_is_not_passed_over(self):
         with self.assertRaises(LookupError):
             footprint.problems(self.manifest | {"products": []})
