@@ -33,7 +33,7 @@ def pytest_configure(config):
 
 def pytest_itemcollected(item):
     try:
-        names = groups.markers(item.path, item.cls, item.name)
+        names = groups.markers(item.path, item.cls, getattr(item.cls or item.module, item.originalname))
     except LookupError as error:
         raise pytest.UsageError(error) from None
     for name in names:

@@ -187,7 +187,6 @@ class DeploymentCase(unittest.TestCase):
     """Has three hosts, whose servers are not started yet."""
 
     host_count = 3
-    has_real_timeouts = True
     has_delayed = False
     network = staticmethod(private_network)
 

@@ -1,4 +1,7 @@
-"""Decorators that skip a test, and say why. Tests/expected-skips.txt lists the reasons that CI accepts."""
+"""Decorators that skip a test and say why, or that choose the runs that it is part of.
+
+Tests/expected-skips.txt lists the reasons for a skip that CI accepts.
+"""
 
 import importlib.util
 import os
@@ -32,3 +35,21 @@ needs_clickhouse = unittest.skipUnless(
 only_aviary = unittest.skipIf(harness.is_apache(), 'Apache has it otherwise, or not at all')
 needs_openssl = unittest.skipUnless(shutil.which('openssl'), 'openssl is not installed')
 needs_aviary = unittest.skipUnless((harness.BIN / 'aviary').exists(), 'not built: Scripts/build')
+
+
+def _mark(*names):
+    """A decorator for a class or a test, which groups.py reads. A subclass does not inherit its base's marks."""
+    def decorate(target):
+        target.live_marks = {*vars(target).get('live_marks', ()), *names}
+        return target
+
+    return decorate
+
+
+# Depends on default or short timeouts, so it must not run beside JVMs, browsers or compilers.
+timed = _mark('timed')
+# Loads its servers fully, and expects no election. A leader that shares its processor with the servers of five other
+# tests can be starved for longer than `leaderTimeout`.
+alone = _mark('timed', 'alone')
+# An expensive variation, such as one with several JVMs. CI runs everything else.
+not_in_ci = _mark('not_in_ci')

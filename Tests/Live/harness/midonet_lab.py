@@ -18,7 +18,6 @@ REMOTE_MACS = f"{VTEP_CTL} list-remote-macs midonet-5000"
 @unittest.skipUnless(all(map(shutil.which, ("/usr/sbin/haproxy", "redis-server", "curl", "ping", "pgrep"))),
                      "haproxy, redis-server, curl, ping or pgrep is not installed")
 class LabCase(unittest.TestCase):
-    has_real_timeouts = True
     system, logs = "MidoNet", "agent-*.log"
 
     @classmethod

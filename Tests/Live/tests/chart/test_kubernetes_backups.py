@@ -14,6 +14,7 @@ from harness.control_plane import CHART
 FOLLOW = {"follow": {"enabled": True, "existingClaim": "backups"}}
 
 
+@marks.not_in_ci
 @marks.only_aviary
 @control_plane.needs_kubernetes
 class ContinuousBackup(ChartCase):

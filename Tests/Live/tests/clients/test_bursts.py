@@ -3,7 +3,7 @@
 import harness
 from harness import bulk, operations, rawclient
 from harness.bulk import STAMP, stamped
-from harness.marks import FULL, only_in_full
+from harness.marks import FULL, only_in_full, timed
 from harness.operations import create, multi
 
 # Long names make the same 40 MB out of fewer nodes.
@@ -14,6 +14,7 @@ CREATE_BYTES = 50
 NODE_DELETED = 2
 
 
+@timed
 class Bursts(harness.ServerCase):
     settings = ("maxSessionTimeout=300000",)
 

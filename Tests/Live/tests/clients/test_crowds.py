@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import harness
 from harness import bulk, ensembles, tcp
-from harness.marks import only_aviary
+from harness.marks import not_in_ci, only_aviary
 from harness.operations import create, get, set_data
 
 WAIT_SECONDS = 120
@@ -93,6 +93,7 @@ class SmallMember(Crowd):
         self.assertLessEqual(tcp.window(client), 16 << 10)
 
 
+@not_in_ci
 class LargeCrowds(Crowd):
     limit, tree_bytes = 256 << 20, 64 << 20
     count = 2000
@@ -107,10 +108,12 @@ class LargeCrowds(Crowd):
         self.assert_all_are_answered(self.count, [set_data("/", bytes(1000))] * 200)
 
 
+@not_in_ci
 class LargeCrowdsOverTLS(harness.options.OverTLS, LargeCrowds):
     count = 1000
 
 
+@not_in_ci
 class LargeCrowdsAtAFollower(LargeCrowds):
     def serve(self, settings):
         ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3, settings=settings)

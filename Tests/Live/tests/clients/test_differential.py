@@ -7,7 +7,7 @@ import harness
 from campaigns.differential import failover, run, transcripts
 from campaigns.differential.plans import HABITS, ROLES, Plan
 from harness import operations, rawclient
-from harness.marks import needs_apache_39, only_aviary
+from harness.marks import needs_apache_39, not_in_ci, only_aviary
 
 SEEDS = range(20, 36)
 
@@ -62,6 +62,7 @@ class Comparison(unittest.TestCase):
 @only_aviary
 @needs_apache_39
 class BesideApache(unittest.TestCase):
+    @not_in_ci
     def test_random_pipelines_get_the_same_replies_and_events(self):
         self.assert_no_difference()
 
@@ -69,6 +70,7 @@ class BesideApache(unittest.TestCase):
         with harness.options.applied(tls=True, extensions="requested"):
             self.assert_no_difference()
 
+    @not_in_ci
     def test_a_leader_kill_in_the_middle_of_a_pipeline_changes_no_reply_or_event(self):
         seeds = [seed * failover.SEEDS_PER_KILL for seed in SEEDS]
         with harness.options.applied(tls=True):

@@ -11,7 +11,7 @@ import unittest
 import harness
 from harness import bulk, ensembles, operations, rawclient
 from harness.ensembles import KEPT_MILLISECONDS, LONGEST_WAIT_SECONDS
-from harness.marks import FULL, only_aviary
+from harness.marks import FULL, only_aviary, timed
 from harness.operations import children, create, get, set_data
 
 TICK_SECONDS = ensembles.TICK_MILLISECONDS / 1000
@@ -50,6 +50,7 @@ def mute(client):
     client.socket.setblocking(False)
 
 
+@timed
 class Expiry(unittest.TestCase):
     def setUp(self):
         self.ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3, observers=(3,))

@@ -5,9 +5,11 @@ import unittest
 import harness
 from harness import bulk, operations
 from harness.deployment import DeploymentCase
+from harness.marks import timed
 from peers.recipes import Peer
 
 
+@timed
 class NarrowLink(DeploymentCase):
     """Each transfer takes about 7 s, and a lock is lost after 5 s without a confirmation."""
 
@@ -46,6 +48,7 @@ class NarrowLink(DeploymentCase):
         self.assert_lock_is_kept("writes", "2mbit", 3, 700_000)
 
 
+@timed
 class Outage(unittest.TestCase):
     def test_only_a_member_without_an_exclusive_claim_survives_an_outage(self):
         server = harness.Server()

@@ -14,7 +14,7 @@ import unittest
 import harness
 import peers
 from harness import rawclient, wait_until
-from harness.marks import needs_kazoo
+from harness.marks import needs_kazoo, not_in_ci, timed
 
 kazoo = harness.optional('kazoo')
 if kazoo:
@@ -297,6 +297,7 @@ class Watches(harness.ServerCase):
         self.assert_events((EventType.DELETED, self.path + '/a'), (EventType.CHILD, self.path))
 
 
+@timed
 @needs_kazoo
 class Sessions(unittest.TestCase):
     def setUp(self):
@@ -420,6 +421,8 @@ class Worker:
         self.process.stdout.close()
 
 
+@timed
+@not_in_ci
 @needs_kazoo
 class Recipes(harness.ServerCase):
     """Each recipe is run by two processes of the operating system."""
@@ -533,5 +536,6 @@ class WatchesOverTLS(harness.options.OverTLS, Watches):
     pass
 
 
+@timed
 class RecipesOverTLS(harness.options.OverTLS, Recipes):
     pass

@@ -7,11 +7,13 @@ import unittest
 
 from campaigns.long_steps import scenarios
 from campaigns.long_steps.stage import Stage
-from harness.marks import FULL, only_aviary
+from harness.marks import FULL, not_in_ci, only_aviary, timed
 
 SIZE = scenarios.MILLION if FULL else 20_000
 
 
+@timed
+@not_in_ci
 @only_aviary
 class LongSteps(unittest.TestCase):
     def survive(self, scenario):

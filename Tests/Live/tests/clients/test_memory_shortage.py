@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import harness
 from harness import bulk, doctor, ensembles, rawclient
-from harness.marks import only_aviary
+from harness.marks import not_in_ci, only_aviary
 from harness.operations import create, delete, exists, get, multi_read, set_data
 from harness.rawclient import EPHEMERAL, OK
 
@@ -76,6 +76,7 @@ class Shortage(harness.options.OverTLS, unittest.TestCase):
             return client
         return None
 
+    @not_in_ci
     def test_a_standby_takes_over_from_a_client_whose_watches_fit_nowhere(self):
         server = self.serve(limit=32 << 20)
         standby, holder = self.client(server), server.client()
@@ -134,6 +135,7 @@ class Shortage(harness.options.OverTLS, unittest.TestCase):
             upload.result()
         self.assertLess(peak, LIMIT // 8)
 
+    @not_in_ci
     def test_uploaders_pay_for_their_memory_and_a_watcher_does_not(self):
         limit = 64 << 20
         server = self.serve(limit=limit)
@@ -196,6 +198,7 @@ class Shortage(harness.options.OverTLS, unittest.TestCase):
         self.assertEqual(OK, self.client(server, session=first.session).create("/lock", flags=EPHEMERAL).error)
         self.assertEqual(1, bulk.monitored(server, "memory_refused_sessions_total"))
 
+    @not_in_ci
     def test_connections_that_all_grow_do_not_pass_the_limit(self):
         server, clients, served = self.serve(limit=32 << 20), [], 0
         with self.assertRaises(OSError):

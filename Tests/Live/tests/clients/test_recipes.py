@@ -6,9 +6,11 @@ import itertools
 import unittest
 
 import harness
+from harness.marks import not_in_ci
 from peers.recipes import COMMANDS, PEER, Peer, missing
 
 
+@not_in_ci
 @unittest.skipUnless(PEER.exists(), 'not built: Scripts/build --product RecipePeer')
 class Recipes(harness.ServerCase):
     def peer(self, language, *words):

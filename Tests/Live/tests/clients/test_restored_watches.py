@@ -6,7 +6,7 @@ import unittest
 import harness
 import peers
 from harness import ensembles, operations, options, rawclient
-from harness.marks import needs_curator, needs_kazoo, only_aviary
+from harness.marks import needs_curator, needs_kazoo, not_in_ci, only_aviary
 from harness.realm import SASL_PROVIDER, Realm, needs_kdc
 from harness.shell import Shell
 from harness.tls import JAVA, KEYS, SecureServer
@@ -224,6 +224,7 @@ class Kazoo(OutageCase):
         harness.wait_until(lambda: views == [expected] * len(views), WAIT_SECONDS, "that all have seen the changes")
 
 
+@not_in_ci
 @needs_curator
 class Java(OutageCase):
     def assert_every_event_arrives(self, library, logins):

@@ -10,11 +10,13 @@ from campaigns.service import checker
 from campaigns.service.checker import BROKEN_LEAD, EXPIRY, LEADER_KILL, UNREADABLE_NODES, Round, State, View
 from campaigns.service.run import PROGRAM, ServiceRun
 from harness import ensembles
+from harness.marks import timed
 
 # Long enough that a busy machine costs no lead.
 SESSION_SECONDS = 20
 
 
+@timed
 @unittest.skipUnless(PROGRAM.exists(), 'not built: Scripts/build --build-tests')
 class Service(unittest.TestCase):
 
@@ -28,6 +30,7 @@ class Service(unittest.TestCase):
             run.inject(fault)
 
 
+@timed
 class Checker(unittest.TestCase):
     routes, ids = frozenset({'1=a'}), frozenset('xyz')
     before = State(terms={5: 'one'}, registered=ids)

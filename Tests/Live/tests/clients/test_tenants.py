@@ -5,7 +5,7 @@ import threading
 
 import harness
 from harness import rawclient, wait_until
-from harness.marks import needs_kazoo
+from harness.marks import needs_kazoo, timed
 
 LIMIT_REACHED = -1
 
@@ -40,6 +40,7 @@ def flood(server, connections):
             thread.join()
 
 
+@timed
 class Tenants(harness.ServerCase):
     settings = (
         "tenant.slow.path=/slow",

@@ -17,6 +17,7 @@ import threading
 import unittest
 
 import harness
+from harness.marks import not_in_ci
 from harness.zkcli import play, shoot
 from harness.zkcli_script import ONE_SHOTS, RECONFIG_SCRIPT, RECONFIG_SETTINGS, SCRIPT, SETTINGS
 
@@ -87,6 +88,7 @@ def whole_run(template):
     return result
 
 
+@not_in_ci
 @unittest.skipUnless(
     harness.has_apache(), "java or Apache's jars are not installed (Debian package zookeeper)")
 class ZkcliComparison(unittest.TestCase):

@@ -15,7 +15,7 @@ import unittest
 import harness
 from harness import ensembles, operations, rawclient
 from harness.admin import ADMIN_SETTINGS, Admin
-from harness.marks import needs_apache
+from harness.marks import needs_apache, not_in_ci
 
 ROOM = 12 << 20
 NOBODY = '65534'
@@ -128,13 +128,16 @@ class FullDisk(unittest.TestCase):
     def test_a_disk_with_room_for_three_snapshots_never_fills(self):
         self.overwrite_a_tree(ROOM * 22 // 100)
 
+    @not_in_ci
     def test_room_is_made_for_compressed_snapshots(self):
         self.overwrite_a_tree(ROOM * 22 // 100, 'snapshot.compression.method=gz')
 
+    @not_in_ci
     def test_nothing_goes_early_while_the_next_snapshot_and_its_log_fit(self):
         self.overwrite_a_tree(ROOM // 9)
         self.assertNotIn('deleted early', self.server.log_text())
 
+    @not_in_ci
     def test_a_failed_snapshot_is_reported_until_a_retry_succeeds(self):
         self.serve('snapCount=300', f'dataLogDir={self.folder.parent}/logs')
         filler = self.fill()

@@ -5,12 +5,14 @@ import time
 
 from harness import operations, rawclient
 from harness.deployment import CLIENTS, DeploymentCase, children, routes, wait
+from harness.marks import timed
 
 ONE_WAY_SECONDS = 0.04
 LONGER_THAN_A_TEST_SECONDS = 3600
 WRITES = 5
 
 
+@timed
 class Distances(DeploymentCase):
     def connect(self, host):
         client = host.client(timeout_milliseconds=40_000)

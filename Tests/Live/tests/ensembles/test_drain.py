@@ -9,6 +9,7 @@ import time
 import harness
 from harness import operations, rawclient
 from harness.deployment import MAJORITY_START, DeploymentCase, children, routes, wait
+from harness.marks import not_in_ci, timed
 from harness.tools import binary
 
 WINDOW = 50
@@ -32,6 +33,7 @@ class Pipeliner(threading.Thread):
                     self.acknowledged += 1
 
 
+@timed
 class Draining(DeploymentCase):
     def test_every_applied_write_of_a_busy_client_is_acknowledged(self):
         hosts = self.deploy()
@@ -66,6 +68,8 @@ class Draining(DeploymentCase):
         self.assertEqual(0, host.process.wait(60))
 
 
+@timed
+@not_in_ci
 class Priority(DeploymentCase):
     def test_a_priority_waits_for_a_fit_successor_and_a_spare_voter_and_says_so(self):
         preferred, *others = self.hosts

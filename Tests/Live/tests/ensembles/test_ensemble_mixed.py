@@ -10,7 +10,7 @@ from campaigns.mixed.run import MixedRun
 from harness import ensembles, rawclient
 from harness.continuity import GoesOn
 from harness.ensembles import APACHE, APACHE_39, AVIARY
-from harness.marks import FULL, needs_apache, needs_apache_39, needs_kazoo, only_in_full
+from harness.marks import FULL, needs_apache, needs_apache_39, needs_kazoo, not_in_ci, only_in_full
 from harness.replacement import ReplacementCase
 
 if harness.optional('kazoo'):
@@ -18,6 +18,7 @@ if harness.optional('kazoo'):
 TIME_LIMIT_SECONDS = 900 if FULL else 600
 
 
+@not_in_ci
 @needs_kazoo
 @needs_apache
 @unittest.skipIf(harness.is_apache(), 'these are about ensembles of both')
@@ -235,6 +236,7 @@ class Synchronization(unittest.TestCase):
             ensemble.restart(leader)
 
 
+@not_in_ci
 @needs_kazoo
 @needs_apache
 @unittest.skipIf(harness.is_apache(), 'this is about a change from one to the other')

@@ -8,7 +8,7 @@ from harness import QUICK_JVM, TooLong, rawclient
 from harness.cshell import needs_cli
 from harness.deployment import DeploymentCase, routes, wait
 from harness.failover import FailoverCase
-from harness.marks import needs_apache_39, needs_curator, needs_kazoo, only_in_full
+from harness.marks import needs_apache_39, needs_curator, needs_kazoo, only_in_full, timed
 from harness.witnesses import KINDS, Witness
 from peers.recipes import PEER
 
@@ -80,11 +80,13 @@ class WitnessCase(FailoverCase):
             wait(lambda each=each, number=number: each.created > number + 1, f"that {each.path} writes")
 
 
+@timed
 class StockClients(WitnessCase):
     def test_no_client_of_a_surviving_member_is_disconnected(self):
         self.assertEqual([], self.disturbed_by(dict.fromkeys([*CAMPAIGN, "terminate", "reconfiguration"], 1)))
 
 
+@timed
 @only_in_full
 class Campaign(WitnessCase):
     def test_aviary_disconnects_nobody(self):
@@ -98,6 +100,7 @@ class Campaign(WitnessCase):
         self.assertEqual(2 * len(KINDS) * CAMPAIGN["kill"], sum(fault == "kill" for fault, _, _ in noticed))
 
 
+@timed
 class Minority(FailoverCase):
     def test_an_idle_client_of_an_isolated_member_has_time_to_move(self):
         self.deploy()
@@ -112,6 +115,7 @@ class Minority(FailoverCase):
                 self.assertEqual(client.session, moved.session)
 
 
+@timed
 class LongSessions(DeploymentCase):
     host_count = 4
 
@@ -131,6 +135,7 @@ class LongSessions(DeploymentCase):
             self.assertIn("no leader was found in time", isolated.log_text())
 
 
+@timed
 class Closing(FailoverCase):
     def test_a_close_survives_the_election_although_its_client_has_gone(self):
         leader, *followers = self.deploy("maxSessionTimeout=600000")
@@ -146,6 +151,7 @@ class Closing(FailoverCase):
             wait(lambda: not successor.nodes(), "that the locks are released")
 
 
+@timed
 class Settings(FailoverCase):
     def test_held_connections_are_counted(self):
         leader, follower, _ = self.deploy()

@@ -18,7 +18,7 @@ import harness
 import peers
 from harness import loads, rawclient
 from harness.deployment import WAIT_SECONDS, DeploymentCase, children, routes, wait
-from harness.marks import CURATOR_JARS, FULL, needs_curator, needs_kazoo, only_in_full
+from harness.marks import CURATOR_JARS, FULL, needs_curator, needs_kazoo, only_in_full, timed
 from harness.tls import JAVA
 from harness.traced_thread import TracedThread, log_thread
 
@@ -151,6 +151,7 @@ class PartitionCase(DeploymentCase):
         self.assertLess(float(self.curator.stdout.readline()), freed["curator"], "Curator held a lock that was free")
 
 
+@timed
 class Partitions(PartitionCase):
     """The leader or a follower is alone, with or without a backlog on the way to followers."""
 
@@ -170,6 +171,7 @@ class Partitions(PartitionCase):
         return (([leader], []), ([leader], followers), (one, one), (one, []))[kind % 4]
 
 
+@timed
 @only_in_full
 class FiveMembers(PartitionCase):
     """The minority is the old leader, and a follower that still receives its backlog."""
@@ -214,6 +216,7 @@ class Campaign(unittest.TestCase):
         print(f"{len(lanes) * CAMPAIGN_PARTITIONS} partitions: never two holders, and no stale read", flush=True)
 
 
+@timed
 class GrayFailures(DeploymentCase):
     def assert_replaced(self, kind, since, others):
         successor = self.new_leader(*others)

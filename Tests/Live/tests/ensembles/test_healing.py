@@ -6,6 +6,7 @@ import subprocess
 
 from harness import damage, loads, rawclient
 from harness.deployment import WAIT_SECONDS, wait
+from harness.marks import timed
 from harness.secured import DEFAULT_TIMEOUTS, SecuredCase, kill, members, reconfigure, stored, wipe
 
 STATIC = "reconfigEnabled=false"
@@ -21,6 +22,7 @@ class Case(SecuredCase):
         return (failure.exception.stdout + failure.exception.stderr).decode()
 
 
+@timed
 class FourVoters(Case):
     host_count = 4
 
@@ -74,6 +76,7 @@ class FourVoters(Case):
         self.assertNotIn("are lost", leader.log_text() + follower.log_text())
 
 
+@timed
 class AcceptedLoss(Case):
     def test_the_ensemble_goes_on_with_all_its_members_and_waits_again_the_next_time(self):
         dead, emptied, survivor = self.found()
@@ -107,6 +110,7 @@ class AcceptedLoss(Case):
         self.assert_explain([survivor], f"waiting for server {dead.number},", "aviary data accept-loss")
 
 
+@timed
 class TornBatch(Case):
     """The power fails after a burst of writes, and two members have a hole in it."""
 
@@ -142,6 +146,7 @@ class TornBatch(Case):
         self.assertLessEqual(self.early, self.start(*self.torn)[0].nodes())
 
 
+@timed
 class Split(Case):
     host_count = 5
 

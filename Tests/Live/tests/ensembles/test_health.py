@@ -255,6 +255,8 @@ class Prometheus:
         return {each["metric"]["alertname"]: each["metric"]["severity"] for each in found}
 
 
+@marks.timed
+@marks.not_in_ci
 @unittest.skipUnless(shutil.which("prometheus"), "prometheus is not installed (Debian package prometheus)")
 class Health(InstalledCase):
     def check(self, row):

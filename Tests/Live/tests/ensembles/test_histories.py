@@ -4,11 +4,13 @@ import unittest
 import harness
 from campaigns.histories import choices
 from campaigns.histories.series import Series
+from harness.marks import not_in_ci
 
 SIZES = (100, 10_000, 100_000)
 SEEDS = range(6)
 
 
+@not_in_ci
 @unittest.skipIf(harness.is_apache(), 'Apache ZooKeeper serves the tree of any majority')
 class Histories(unittest.TestCase):
 

@@ -4,7 +4,7 @@ import shutil
 import unittest
 
 import harness
-from harness.marks import needs_apache, needs_kazoo
+from harness.marks import needs_apache, needs_kazoo, not_in_ci
 
 if harness.optional('kazoo'):
     from harness import history
@@ -25,6 +25,7 @@ class InteropCase(unittest.TestCase):
         self.assertEqual([], bad, 'the log tells of errors')
 
 
+@not_in_ci
 @needs_kazoo
 @needs_apache
 class DataDirectory(InteropCase):

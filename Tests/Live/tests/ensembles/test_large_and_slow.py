@@ -9,10 +9,11 @@ import time
 
 from harness import loads, rawclient
 from harness.deployment import WAIT_SECONDS, wait
-from harness.marks import only_in_full
+from harness.marks import only_in_full, timed
 from harness.secured import DEFAULT_TIMEOUTS, SecuredCase, wipe
 
 
+@timed
 class LargeAndSlow(SecuredCase):
     def deploy(self, *settings):
         self.configure(self.hosts, self.hosts, *DEFAULT_TIMEOUTS, *settings)

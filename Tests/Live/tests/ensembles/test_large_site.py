@@ -13,7 +13,7 @@ import time
 
 import harness
 from harness import loads, process_faults
-from harness.marks import FULL
+from harness.marks import FULL, alone, not_in_ci
 from harness.secured import ADMIN_PORT, DEFAULT_TIMEOUTS, SecuredCase, wipe
 
 NODES = int(os.environ.get("AVIARY_SITE_NODES") or (4_000_000 if FULL else 50_000))
@@ -39,6 +39,8 @@ def wait(condition, what):
     return harness.wait_until(lambda: condition() or time.sleep(0.04), LONGEST_EVENT_SECONDS, what)
 
 
+@alone
+@not_in_ci
 class LargeSite(SecuredCase):
     def setUp(self):
         super().setUp()

@@ -12,6 +12,7 @@ import urllib.request
 import harness
 from harness import damage, rawclient
 from harness.deployment import WAIT_SECONDS, DeploymentCase, wait
+from harness.marks import timed
 from harness.secured import ADMIN_PORT, SecuredCase, kill, members, reason, reconfigure, stored, wipe
 
 REMEDY = "aviary data recover-quorum"
@@ -19,6 +20,7 @@ REMEDY = "aviary data recover-quorum"
 MORE_EPOCHS_THAN_ARE_KEPT = 66
 
 
+@timed
 class Outage(SecuredCase):
     """All three members have stopped. `behind` has missed the last writes, which `leader` and `follower` have."""
 
@@ -137,6 +139,7 @@ class Outage(SecuredCase):
         self.assertEqual(files, stored(self.leader))
 
 
+@timed
 class AllDamaged(SecuredCase):
     def test_all_members_say_that_no_leader_can_repair_them(self):
         self.assert_all_have(self.found()[0].write(20))
@@ -165,6 +168,7 @@ class AllDamaged(SecuredCase):
         self.assert_explain(self.hosts, "so no leader can repair it", REMEDY)
 
 
+@timed
 class OtherHistories(SecuredCase):
     host_count = 4
 
@@ -225,6 +229,7 @@ class OtherHistories(SecuredCase):
         self.assertIsNone(lone.mode())
 
 
+@timed
 class OldMemberList(SecuredCase):
     """One member is left of the first three. It loses its disk, and its zoo.cfg names only retired servers."""
 
@@ -256,6 +261,7 @@ class OldMemberList(SecuredCase):
         self.assert_rejoins(self.hosts[::-1])
 
 
+@timed
 class Founding(SecuredCase):
     def test_a_majority_waits_for_founding_wait_however_long_init_limit_is(self):
         pair = self.hosts[:2]
@@ -328,6 +334,7 @@ class Founding(SecuredCase):
         self.assert_all_have(written)
 
 
+@timed
 class DuplicateID(DeploymentCase):
     def test_the_leader_reports_two_servers_with_one_id_but_not_a_restart(self):
         leader, first, second = self.hosts
@@ -390,6 +397,7 @@ class MisplacedFiles(unittest.TestCase):
         self.assert_refuses(server, f"no other log; move snapshots and logs to {logs}/version-2")
 
 
+@timed
 class LoweredRequestLimit(SecuredCase):
     def test_an_emptied_member_joins_with_values_above_the_limit(self):
         self.configure(self.hosts, self.hosts, "jute.maxbuffer=8000000")

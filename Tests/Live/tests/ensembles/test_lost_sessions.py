@@ -138,15 +138,18 @@ class Edits(LossCase):
         self.lose(self.ensemble("reconfigEnabled=true", "standaloneEnabled=false"), 1)
         self.assert_edit_ends_sessions(1)
 
+    @marks.not_in_ci
     def test_observers_that_are_made_the_voters(self):
         self.lose(self.ensemble("reconfigEnabled=true", size=5, observers=(4, 5)), 4, 5)
         self.assert_edit_ends_sessions(4, 5)
 
+    @marks.not_in_ci
     def test_two_of_five_voters_and_an_empty_machine(self):
         self.lose(self.ensemble(size=5), 1, 2)
         self.members[3].lose_data()
         self.assert_edit_ends_sessions(1, 2, 3)
 
+    @marks.not_in_ci
     def test_voters_that_are_removed_one_at_a_time_while_one_is_down_end_no_session(self):
         self.members = self.ensemble("reconfigEnabled=true", size=5).start()
         client = self.connect(self.members.hosts)

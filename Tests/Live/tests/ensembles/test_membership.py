@@ -6,12 +6,14 @@ import subprocess
 import harness
 from harness import rawclient
 from harness.deployment import DeploymentCase
+from harness.marks import timed
 from harness.secured import members, reconfigure
 
 SETTINGS = ("reconfigEnabled=true", "standaloneEnabled=false", "skipACL=yes")
 BAD_ARGUMENTS = -8
 
 
+@timed
 class Membership(DeploymentCase):
     def grow(self):
         """Grows from one voter to three, stops all, and gives the first its original zoo.cfg back."""

@@ -1,10 +1,11 @@
 """A bulk load through Apache followers of an Aviary leader, with Apache's default timeouts and TLS."""
 
 from harness import loads
-from harness.marks import needs_apache_39, only_in_full
+from harness.marks import needs_apache_39, only_in_full, timed
 from harness.secured import DEFAULT_TIMEOUTS, SecuredCase
 
 
+@timed
 class BulkLoad(SecuredCase):
     @only_in_full
     @needs_apache_39

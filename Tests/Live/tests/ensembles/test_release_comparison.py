@@ -10,6 +10,7 @@ import harness
 from campaigns.compare import scenarios, site_report
 from campaigns.compare.report import TITLES, Comparison, Figures
 from campaigns.compare.site_report import Command, Outcome
+from harness.marks import not_in_ci, timed
 
 USUAL = Figures(longest_wait=2, errors=2, disconnects=2, lost_sessions=0, peak_mebibytes=20, refused_sessions=0,
                 cpu_seconds=4, requests_per_second=100)
@@ -79,6 +80,7 @@ class SiteFindings(unittest.TestCase):
                          comparison.rows())
 
 
+@not_in_ci
 class Sites(unittest.TestCase):
     def test_the_campaign_reports_a_command_that_got_worse(self):
         program = harness.BIN / "aviary"
@@ -97,9 +99,8 @@ class Sites(unittest.TestCase):
         self.assertEqual(1, run.returncode)
 
 
+@timed
 class Counts(unittest.TestCase):
-    has_real_timeouts = True
-
     def test_the_clients_of_a_killed_leader_are_disconnected_and_keep_their_sessions(self):
         run = scenarios.Run(str(harness.BIN / "aviary"), "leader_kill")
         self.addCleanup(run.doCleanups)

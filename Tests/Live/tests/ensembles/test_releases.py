@@ -27,7 +27,7 @@ from harness import (
     releases,
     session_secrets,
 )
-from harness.marks import only_aviary
+from harness.marks import not_in_ci, only_aviary, timed
 from harness.private_network import private_network
 from harness.releases import aviary, served_tree, start
 
@@ -51,9 +51,11 @@ class ReleasedEnsemble(unittest.TestCase):
     def test_every_member_of_0_6_0_joins_and_serves_the_stored_tree(self):
         self.assert_serves_the_stored_tree("0.6.0")
 
+    @not_in_ci
     def test_every_member_of_1_0_0_rc_1_joins_and_serves_the_stored_tree(self):
         self.assert_serves_the_stored_tree("1.0.0-rc.1")
 
+    @not_in_ci
     def test_every_member_of_1_0_0_joins_and_serves_the_stored_tree(self):
         self.assert_serves_the_stored_tree("1.0.0")
 
@@ -88,6 +90,7 @@ class ReleasedEnsemble(unittest.TestCase):
         self.assertEqual([], ensemble.digest_faults())
 
 
+@timed
 @only_aviary
 class Recordings(unittest.TestCase):
     """The recordings of Scripts/record-release, with their own configuration files. Subclass it for a later release."""
@@ -239,6 +242,8 @@ class Recordings(unittest.TestCase):
         self.assertEqual(["app"], self.admitted(orders))
 
 
+@timed
+@not_in_ci
 class RecordingsOf040(Recordings):
     version = "0.4.0"
 
@@ -265,6 +270,8 @@ class RecordingsOf040(Recordings):
         self.assertEqual(["app"], self.admitted(orders))
 
 
+@timed
+@not_in_ci
 class RecordingsOf050(RecordingsOf040):
     version = "0.5.0"
 
@@ -350,18 +357,26 @@ class RecordingsOf050(RecordingsOf040):
         self.assert_serve(self.tree(), server)
 
 
+@timed
+@not_in_ci
 class RecordingsOf060(RecordingsOf050):
     version = "0.6.0"
 
 
+@timed
+@not_in_ci
 class RecordingsOf100Rc1(RecordingsOf060):
     version = "1.0.0-rc.1"
 
 
+@timed
+@not_in_ci
 class RecordingsOf100(RecordingsOf100Rc1):
     version = "1.0.0"
 
 
+@timed
+@not_in_ci
 class RecordingsOf110(RecordingsOf100):
     version = "1.1.0"
 
@@ -422,6 +437,7 @@ class RecordingsOf110(RecordingsOf100):
                 client.close_session()
 
 
+@timed
 class RecordingsOf200(RecordingsOf110):
     version = "2.0.0"
 

@@ -8,6 +8,7 @@ import harness
 from harness import rawclient
 from harness.damage import delete, empty, flip_bit, truncate
 from harness.deployment import DeploymentCase, wait
+from harness.marks import timed
 
 
 def kill_when_noted(host):
@@ -17,6 +18,7 @@ def kill_when_noted(host):
     host.kill()
 
 
+@timed
 class Repair(DeploymentCase):
     def test_a_member_comes_back_from_any_damage_to_any_file(self):
         leader, *_ = self.deploy("reconfigEnabled=true")

@@ -14,7 +14,7 @@ import zlib
 
 import harness
 from harness import rawclient
-from harness.marks import needs_apache, needs_kazoo
+from harness.marks import needs_apache, needs_kazoo, not_in_ci
 
 if harness.optional('kazoo'):
     from harness import roundtrip
@@ -163,6 +163,7 @@ class Journey:
         return sum(name.startswith(kind) for name in self.names_at_end - self.names_at_start)
 
 
+@not_in_ci
 @needs_kazoo
 @needs_apache
 class RoundTrip(unittest.TestCase):

@@ -17,7 +17,7 @@ import peers
 from harness import bulk, ensembles, isolated, operations, rawclient, session_secrets, tools, wait_until
 from harness.deployment import WAIT_SECONDS, DeploymentCase
 from harness.ensembles import APACHE_39, AVIARY
-from harness.marks import needs_apache_39, needs_curator, needs_kazoo, only_aviary
+from harness.marks import needs_apache_39, needs_curator, needs_kazoo, not_in_ci, only_aviary, timed
 from harness.session_secrets import NO_KEYS, SECRETS, Keys, derived_password
 from harness.tools import ToolCase
 from peers.recipes import PEER, Peer
@@ -95,6 +95,7 @@ class Passwords(OneServerCase):
                 self.assertTrue(session_secrets.resume(self.connect, (session_id, passwords[name])), (keys, name))
 
 
+@not_in_ci
 class Configuration(OneServerCase):
     def run_unprivileged(self, *words):
         return subprocess.run([*tools.UNPRIVILEGED, tools.binary(), *words, self.server.configuration], text=True,
@@ -170,13 +171,13 @@ class Configuration(OneServerCase):
         self.assertEqual([(31, "ip", "127.0.0.1")], isolated.acls(client, "/parent")["/parent/child"])
 
 
+@timed
+@not_in_ci
 @only_aviary
 @needs_kazoo
 @needs_curator
 class DifferingKeys(ToolCase):
     """A client knows two followers. While the one that gave it its password restarts, it tries the other."""
-
-    has_real_timeouts = True
 
     def setUp(self):
         super().setUp()
@@ -242,6 +243,8 @@ class DifferingKeys(ToolCase):
         self.assert_sessions_survive(Keys("accept"), odd=Keys("require"))
 
 
+@timed
+@not_in_ci
 class Newcomers(DeploymentCase):
     """Two members with a secret and `acl.inherit`, which give `conf` only to an administrator."""
 
@@ -290,6 +293,8 @@ class Newcomers(DeploymentCase):
         self.assertIn("assumed to have the members' sessionSecret", self.change(0, "add", "--dry-run"))
 
 
+@timed
+@not_in_ci
 @only_aviary
 @needs_kazoo
 @needs_curator
@@ -298,7 +303,6 @@ class Newcomers(DeploymentCase):
 class RollingRestarts(ToolCase):
     """Three voters and an observer, with a client in Java, Python, C and Swift that each hold an ephemeral node."""
 
-    has_real_timeouts = True
     INHERIT = "acl.inherit=/private"
     OWNER = [(31, "digest", operations.digest_id("owner", "pw"))]
 

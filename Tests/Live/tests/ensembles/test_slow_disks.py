@@ -8,7 +8,7 @@ import time
 import harness
 from harness import feed, rawclient
 from harness.deployment import DeploymentCase, wait
-from harness.marks import only_in_full
+from harness.marks import only_in_full, timed
 from harness.process_faults import FROZEN
 from harness.secured import kill
 
@@ -21,6 +21,7 @@ def write(client):
         raise AssertionError("the write failed")
 
 
+@timed
 class AheadOfTheLog(DeploymentCase):
     def changes(self, host):
         run = self.aviary("changes", "/", "--once", "--server", host.hosts, "--cursor-file", self.folder / "cursor",
@@ -80,6 +81,7 @@ class AheadOfTheLog(DeploymentCase):
         leader.disk.become()
 
 
+@timed
 @only_in_full
 class Benchmark(DeploymentCase):
     @staticmethod

@@ -13,7 +13,7 @@ import unittest
 import harness
 from harness import process_faults, processors
 from harness.deployment import DeploymentCase, Host, wait
-from harness.marks import FULL
+from harness.marks import FULL, not_in_ci, timed
 from harness.private_network import private_network
 
 # Long enough for every session in this test to expire.
@@ -42,6 +42,7 @@ class Process:
         return wait(lambda: re.search(pattern, self.output()), f"{pattern!r} from {self.process.args}")
 
 
+@timed
 @needs_examples
 class SeparateHosts(DeploymentCase):
     """Three hosts with an observer each, and three voters."""
@@ -133,6 +134,8 @@ def names(path, *options):
     return json.loads(run.stdout)["children"] if run.returncode == 0 else []
 
 
+@timed
+@not_in_ci
 @needs_examples
 @unittest.skipIf(harness.is_apache(), "aviary init configures the server")
 class Secured(unittest.TestCase):

@@ -20,7 +20,7 @@ import unittest
 
 import harness
 from harness.cshell import CSHELL, TRANSCRIPT
-from harness.marks import only_in_full
+from harness.marks import only_in_full, timed
 from harness.shell import Shell
 
 ROOT = harness.ROOT
@@ -65,6 +65,7 @@ class Running:
         os.close(self.terminal)
 
 
+@timed
 @unittest.skipUnless(PRESENCE.exists(), 'not built: Scripts/build --product Presence')
 @unittest.skipIf(harness.is_apache(), 'one server is enough to show an example')
 class Presence(harness.ServerCase):
@@ -161,6 +162,7 @@ class OpenNetVMCase(unittest.TestCase):
         return {member['id']: member['mode'] for member in json.loads(run.stdout)['members']}
 
 
+@timed
 class OpenNetVM(OpenNetVMCase):
     def test_hosts_join_and_leave(self):
         missing = self.run_script('join', ONVM_ZK_IP='')
@@ -205,6 +207,7 @@ class OpenNetVM(OpenNetVMCase):
                                    seconds=30, what=f'host {host} in {manager.lines}')
 
 
+@timed
 class OpenNetVMIds(OpenNetVMCase):
     def join_without_record(self, host, number):
         """Leaves what the join of an earlier release left, without starting the server."""
@@ -308,6 +311,7 @@ class OpenNetVMIds(OpenNetVMCase):
         self.assertEqual({'leader', 'follower'}, set(self.members().values()))
 
 
+@timed
 class OpenNetVMGo(OpenNetVMCase):
     # A manager behind a wrapper, which passes no signal on. Both print their pids.
     WRAPPED = 'sleep 600 & echo $$ $!; wait'
@@ -396,6 +400,7 @@ def is_alive(pid):
         return False
 
 
+@timed
 @unittest.skipUnless(OPEN_NET_VM.exists(), NOT_BUILT)
 @unittest.skipIf(harness.is_apache(), 'one server is enough to show an example')
 class OpenNetVMManager(unittest.TestCase):
@@ -455,6 +460,7 @@ class OpenNetVMManager(unittest.TestCase):
                 server.stop()
 
 
+@timed
 @unittest.skipUnless((harness.EXAMPLES / 'Gateway').exists(), 'not built: Scripts/build --package-path Examples')
 @unittest.skipIf(harness.is_apache(), 'one server is enough to show an example')
 class LostReplies(harness.ServerCase):

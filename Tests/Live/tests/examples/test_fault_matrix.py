@@ -8,6 +8,7 @@ from campaigns.matrix.faults import FAULTS
 from campaigns.matrix.run import MatrixRun
 from campaigns.matrix.systems import SYSTEMS
 from harness import process_faults
+from harness.marks import timed
 
 # What takes a machine of its own, or minutes.
 FOR_THE_WHOLE_MATRIX = ('slow disks', 'late packets', 'wrong clocks')
@@ -19,6 +20,7 @@ def seed() -> int:
     return int(os.environ.get('AVIARY_SEED') or 1)
 
 
+@timed
 @unittest.skipIf(harness.is_apache(), 'the examples are to bear what happens to Aviary')
 @unittest.skipUnless(process_faults.compiler(), 'there is no C compiler')
 @unittest.skipUnless(all((harness.EXAMPLES / name).exists() for name in SYSTEMS), NOT_BUILT)

@@ -4,7 +4,7 @@ import signal
 import time
 
 from harness.deployment import wait
-from harness.marks import FULL
+from harness.marks import FULL, not_in_ci, timed
 from harness.midonet import CloudCase
 
 CONNECTIONS_PER_SECOND = 1000
@@ -28,6 +28,7 @@ def reply(number):
     return "app received {1}>10.0.0.2:{0}".format(*endpoints(number))
 
 
+@timed
 class FlowState(CloudCase):
     def setUp(self):
         super().setUp()
@@ -115,6 +116,8 @@ class FlowState(CloudCase):
         self.carry(agents[1], "send app 1501 198.51.100.7:80", agents[1], "app: ICMP .* unreachable for 10.0.0.2:1501")
 
 
+@timed
+@not_in_ci
 class ClusterServices(CloudCase):
     SERVICES = ("importer", "container scheduler", "flooding proxy election", "controller of VTEP switch")
 

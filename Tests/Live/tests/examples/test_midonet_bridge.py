@@ -6,6 +6,7 @@ import re
 import time
 
 from harness.deployment import wait
+from harness.marks import not_in_ci, timed
 from harness.midonet_lab import REMOTE_MACS, SwitchCase
 
 TIME_LIMIT_SECONDS = 600
@@ -67,6 +68,8 @@ class BridgeCase(SwitchCase):
         return collections.Counter(f"{label}-{n}" for n in range(count))
 
 
+@timed
+@not_in_ci
 class Flooding(BridgeCase):
     def test_broadcasts_and_multicasts_reach_each_machine_that_admits_them_once(self):
         for sender in ("app", "db", "metal"):
@@ -115,6 +118,8 @@ class Flooding(BridgeCase):
         self.assertEqual(1, self.sh(f"cat {seen}").count("ARP"))
 
 
+@timed
+@not_in_ci
 class ProxyChange(BridgeCase):
     def test_no_frame_is_duplicated_or_sent_back(self):
         echoes = self.capture("metal", "eth0", f"-Q in src {ADDRESSES['metal']}")
@@ -136,6 +141,8 @@ class ProxyChange(BridgeCase):
         self.assertEqual("", self.sh(f"cat {echoes}"))
 
 
+@timed
+@not_in_ci
 class Learning(BridgeCase):
     def test_the_tables_and_the_switch_follow_a_machines_own_address(self):
         for machine in ("app", "db", "web2"):
@@ -203,6 +210,8 @@ class Learning(BridgeCase):
             self.eventually(f"lab on metal curl -sS -m 1 10.0.0.3 && lab on app curl -sS -m 1 {address}")
 
 
+@timed
+@not_in_ci
 class Storms(BridgeCase):
     def storm(self, machine, frame):
         """Sends up to 1,000 frames a second. Returns the ensemble's writes in five seconds after the first three."""

@@ -3,7 +3,7 @@
 import re
 import time
 
-from harness.marks import FULL, only_in_full
+from harness.marks import FULL, not_in_ci, only_in_full, timed
 from harness.midonet_lab import LabCase
 
 TIME_LIMIT_SECONDS = 1800 if FULL else 300
@@ -12,6 +12,7 @@ HAPROXY = "^haproxy -db"
 CONTAINER = "^[^ ]*python3 /run/lab/web.py container"
 
 
+@timed
 class Packets(LabCase):
     def test_ping_and_curl_cross_a_bridge_a_router_and_nat(self):
         for sender, address, receiver, seen in (
@@ -97,6 +98,8 @@ def srvr(case, number):
     return case.sh(f"(exec 3<> /dev/tcp/10.9.0.{number}/2181; printf srvr >&3; cat <&3)")
 
 
+@timed
+@not_in_ci
 class Download(LabCase):
     def test_a_connection_survives_a_leader_kill_agent_restarts_and_a_migration(self):
         leader = next(number for number in (1, 2, 3) if "leader" in srvr(self, number))
@@ -133,12 +136,16 @@ class SingleProcessCase(LabCase):
         self.eventually(works)
 
 
+@timed
+@not_in_ci
 class Monitor(SingleProcessCase):
     @only_in_full
     def test_haproxy_never_runs_twice(self):
         self.cut_repeatedly(HAPROXY, "lab api status | grep 'pool.* web1 web2'")
 
 
+@timed
+@not_in_ci
 class Container(SingleProcessCase):
     def test_a_container_is_restarted_never_runs_twice_and_dies_with_its_agent(self):
         self.sh("lab api create-port spare front 10.0.0.8 && lab api create-port vpn front 10.0.0.9")

@@ -5,6 +5,7 @@ import shutil
 import time
 import unittest
 
+from harness.marks import not_in_ci, timed
 from harness.midonet_lab import LabCase
 
 SHELL = '"$AVIARY" shell --quiet -server 10.9.0.1:2181'
@@ -14,6 +15,7 @@ needs_daemons = unittest.skipUnless(
 )
 
 
+@timed
 class Routes(LabCase):
     def test_the_outside_reaches_a_load_balancer_whose_members_change(self):
         self.sh("lab api create-floating-ip 203.0.113.12 web")
@@ -41,6 +43,8 @@ class Routes(LabCase):
         self.sh("lab api delete container job && lab api delete port own")
 
 
+@timed
+@not_in_ci
 @needs_daemons
 class Uplinks(LabCase):
     def shows(self, fault, status):
@@ -62,6 +66,8 @@ class Uplinks(LabCase):
         self.download("app", "outside", "198.51.100.7", [functools.partial(self.shows, *each) for each in faults[:-1]])
 
 
+@timed
+@not_in_ci
 @needs_daemons
 class VPN(LabCase):
     def test_the_remote_subnet_outlives_the_containers_host_and_nothing_leaves_in_plaintext(self):
@@ -85,6 +91,8 @@ class VPN(LabCase):
         self.assertEqual((1, ""), self.attempt(f"grep -aE 'confidential|secret|192.168.7' {captures}"))
 
 
+@timed
+@not_in_ci
 class Outage(LabCase):
     def test_agents_do_not_wait_for_their_own_abandoned_sessions(self):
         self.sh("lab stop aviary h1 KILL; lab stop aviary h2 KILL")

@@ -5,6 +5,7 @@ import time
 
 import peers
 from harness.deployment import wait
+from harness.marks import not_in_ci, timed
 from harness.midonet_lab import REMOTE_MACS, VTEP_CTL, SwitchCase
 
 SWITCH, METAL = "10.9.0.10", "10.0.0.50"
@@ -26,6 +27,8 @@ class VTEPCase(SwitchCase):
         self.eventually(f"lab on metal sh -c 'ip neighbour flush all; ping -n -c 1 -w 1 {MACHINES[machine]}'")
 
 
+@timed
+@not_in_ci
 class Packets(VTEPCase):
     def test_the_machine_and_virtual_machines_on_two_hosts_reach_each_other(self):
         for machine, address in MACHINES.items():
@@ -161,6 +164,8 @@ class Packets(VTEPCase):
         self.eventually(f"grep '10.0.0.2 is-at' {replies}")
 
 
+@timed
+@not_in_ci
 class Failures(VTEPCase):
     def resumes(self, fault, machine, check="true"):
         began = time.monotonic()
@@ -210,6 +215,8 @@ class Failures(VTEPCase):
         self.await_ping("db")
 
 
+@timed
+@not_in_ci
 class Fence(VTEPCase):
     def token(self):
         return self.sh(f"{VTEP_CTL} --if-exists get {TOKEN}").strip('"')

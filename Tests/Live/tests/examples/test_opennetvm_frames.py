@@ -6,6 +6,7 @@ import shutil
 import unittest
 
 import harness
+from harness.marks import not_in_ci, timed
 from harness.midonet_lab import LabCase
 
 
@@ -19,6 +20,7 @@ class ChainCase(LabCase):
         return sum(function.get(key, 0) for function in self.functions(service))
 
 
+@timed
 class Chain(ChainCase):
     def test_ping_and_curl_pass_and_the_firewall_blocks_its_port(self):
         self.sh("lab on client ping -c 2 -i 0.2 -w 30 10.0.0.2")
@@ -36,6 +38,8 @@ class Chain(ChainCase):
         self.assertEqual("server", self.curl("client", "10.0.0.2"))
 
 
+@timed
+@not_in_ci
 class Counts(ChainCase):
     def requests(self):
         return int(re.search(r"Received: (\d+)", self.sh("curl -s telnet://10.9.0.1:2791 <<< srvr"))[1])
@@ -57,6 +61,8 @@ class Counts(ChainCase):
         harness.wait_until(lambda: self.total(1, "RX") == self.total(2, "RX") == 0, 30, "idle functions")
 
 
+@timed
+@not_in_ci
 class Overload(ChainCase):
     def test_another_host_starts_an_instance_and_the_drops_end(self):
         self.sh("lab chain 1,3")
@@ -73,6 +79,8 @@ class Overload(ChainCase):
         self.eventually("grep '00:03 .*3: [1-9] at' /run/lab/manager-h1.log")
 
 
+@timed
+@not_in_ci
 class Links(ChainCase):
     def test_a_host_is_registered_only_while_its_link_is_up(self):
         for change, monitors in (("link set f-h2 down", 1), ("link set f-h2 up", 2), ("-n h3 link delete t-fabric", 1)):
@@ -87,6 +95,8 @@ class Links(ChainCase):
         self.assertEqual("server", self.curl("client", "10.0.0.2"))
 
 
+@timed
+@not_in_ci
 class Download(ChainCase):
     def test_it_survives_killed_hosts_and_a_killed_leader(self):
         # The flow is on h2 after the first fault, so the second one hits it for certain.

@@ -5,10 +5,12 @@ import unittest
 
 import harness
 from harness import manual
+from harness.marks import timed
 
 TIME_LIMIT_SECONDS = 1200
 
 
+@timed
 class Pages(harness.ProgramCase):
     def test_the_commands_work_and_the_links_exist(self):
         self.assert_passes("Scripts/test-docs")
@@ -37,7 +39,16 @@ class Runbooks(unittest.TestCase):
         messages = [re.sub(r"\\\n *", "", found) for file in [*files, *harness.ROOT.glob("Sources/**/Launcher.swift")]
                     for found in re.findall(call, file.read_text())]
         self.assertGreater(len(messages), 30)
-        self.assertEqual([], [each for each in messages if not any(words in each for words in quoted)])
+
+        # A reader recognizes a message by its beginning, or by at least three of its words.
+        def is_quoted(message):
+            return any(message.startswith(words) or words in message and len(words.split()) >= 3 for words in quoted)
+        self.assertEqual([], [each for each in messages if not is_quoted(each)])
+
+    def test_every_row_of_the_table_leads_to_a_section(self):
+        links = re.findall(r"(?m)\]\(([^)]*)\) \|$", manual.section("operate.md", "Emergencies"))
+        self.assertGreater(len(links), 40)
+        self.assertEqual([], [link for link in links if "#" not in link])
 
     def test_the_sections_that_messages_cite_exist(self):
         cited = {found for file in (harness.ROOT / "Sources").rglob("*.swift")

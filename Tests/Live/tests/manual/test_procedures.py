@@ -8,7 +8,7 @@ import shutil
 from harness import manual
 from harness.deployment import wait
 from harness.installed import ADMIN, DATA, LOG, InstalledCase
-from harness.marks import only_in_full
+from harness.marks import only_in_full, timed
 
 APP = "--client-dir orders/clients/app"
 REPLACE = ("operate.md", "A machine with another name")
@@ -16,6 +16,7 @@ SHRINK = ("security.md", "Replace or remove a server")
 RESTORE = ("backup.md", "Restore a server or an ensemble")
 
 
+@timed
 class Procedures(InstalledCase):
     def setUp(self):
         super().setUp()

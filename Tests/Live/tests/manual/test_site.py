@@ -7,6 +7,7 @@ import threading
 
 import harness
 from harness.browser import Browser
+from harness.marks import not_in_ci
 
 # Scripts/site installs MkDocs.
 DOWNLOADS = True
@@ -16,6 +17,7 @@ BROKEN_ALERTS = """
     return [alerts.length, alerts.filter((each) => each.getClientRects().length > 1).length]"""
 
 
+@not_in_ci
 class Site(Browser):
     @classmethod
     def setUpClass(cls):

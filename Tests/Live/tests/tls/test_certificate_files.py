@@ -9,6 +9,7 @@ import time
 import harness
 from harness import admin, certificates, ensembles, quorum_ports
 from harness.certificates import CA, DAY, HOST, LEAF, aviary, gets_session
+from harness.marks import not_in_ci
 
 SERVER_ONLY, CLIENT_ONLY = HOST + "extendedKeyUsage=serverAuth", HOST + "extendedKeyUsage=clientAuth"
 
@@ -122,6 +123,7 @@ class Handshakes(certificates.CertificateCase):
             self.assertEqual(b"", certificates.answer(port, folder.context(name), b"GET /livez HTTP/1.0\r\n\r\n"))
 
 
+@not_in_ci
 class Members(certificates.CertificateCase):
     def ensemble(self, *settings, key="server.pem", trust="ca.crt", own=lambda member: ()):
         lines = ("sslQuorum=true", *self.folder.stores(key, trust, "ssl.quorum."), *settings)

@@ -10,7 +10,7 @@ import subprocess
 import harness
 from harness import admin, certificates, ensembles
 from harness.certificates import CA, DAY, LEAF, curve, rsa
-from harness.marks import needs_apache_39, needs_openssl
+from harness.marks import needs_apache_39, needs_openssl, not_in_ci
 
 PSS = "-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:"
 NO_IDS = "authorityKeyIdentifier=none\nsubjectKeyIdentifier=none\n"
@@ -210,6 +210,7 @@ class Chains(certificates.CertificateCase):
                 # The client has no setting for revocation lists.
                 self.assertEqual(for_servers or row.refusal == "is revoked", self.client_accepts(row.name), "client")
 
+    @not_in_ci
     @needs_apache_39
     def test_apache_agrees_unless_the_difference_is_documented(self):
         rows = Table(self.folder).rows

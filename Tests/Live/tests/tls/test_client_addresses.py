@@ -10,7 +10,7 @@ from harness import applications, rawclient, releases
 from harness.curator_session import CuratorSession
 from harness.deployment import DeploymentCase, wait
 from harness.isolated import IsolatedCase
-from harness.marks import needs_curator
+from harness.marks import needs_curator, not_in_ci, timed
 from harness.secured import DEFAULT_TIMEOUTS, SecuredCase, reconfigure
 
 
@@ -26,6 +26,8 @@ class FromInit(IsolatedCase):
             self.assertEqual(session, curator.state().session_id)
 
 
+@timed
+@not_in_ci
 @needs_curator
 class WithoutTLS(DeploymentCase):
     def test_curator_follows_a_change_of_members(self):
@@ -47,6 +49,7 @@ class WithoutTLS(DeploymentCase):
             curator.assert_is_kept()
 
 
+@timed
 class SecurePortOnOneAddress(SecuredCase):
     def has_tls_on_the_plain_port(self, *settings):
         host, own = self.hosts[0], self.folder / "orders/clients/admin"
@@ -70,6 +73,8 @@ class SecurePortOnOneAddress(SecuredCase):
         self.assertTrue(self.has_tls_on_the_plain_port())
 
 
+@timed
+@not_in_ci
 @needs_curator
 class MoveToTLS(DeploymentCase):
     """Follows the steps of `init --for` on members whose lines have client ports."""

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import harness
 from harness import bulk, ensembles, operations, rawclient
-from harness.marks import only_aviary
+from harness.marks import not_in_ci, only_aviary, timed
 
 WATCHERS, NODES = 3000, 1000
 NODE_DELETED, CONNECTED = 2, 3
@@ -19,10 +19,10 @@ def deletion_event(zxid, path):
     return rawclient.buffer(header + rawclient.text(path))
 
 
+@timed
+@not_in_ci
 @only_aviary
 class HerdOverTLS(unittest.TestCase):
-    has_real_timeouts = True
-
     def test_the_leader_stays_and_every_event_arrives_with_four_loops(self):
         self.assert_herd_is_served(loops=4)
 
@@ -72,10 +72,10 @@ def count_served(clients, byte_count):
     return sum(count >= byte_count for count in received.values())
 
 
+@timed
+@not_in_ci
 @only_aviary
 class FastWriter(unittest.TestCase):
-    has_real_timeouts = True
-
     def test_it_is_slowed_down_and_no_watcher_is_dropped_with_four_loops(self):
         self.assert_watchers_stay(loops=4)
 

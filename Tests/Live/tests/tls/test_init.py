@@ -9,7 +9,7 @@ import unittest
 import harness
 from harness import admin
 from harness.initialized import NETTY, InitCase
-from harness.marks import needs_kazoo, needs_openssl
+from harness.marks import needs_kazoo, needs_openssl, timed
 
 kazoo = harness.optional('kazoo')
 if kazoo:
@@ -20,6 +20,7 @@ APACHE = harness.APACHE.replace(harness.JARS, f"'{harness.OTHER_JARS}/*'")
 THREE = ('127.0.0.1', '127.0.0.2', '127.0.0.3')
 
 
+@timed
 class Files(InitCase):
 
     def test_every_file_is_there_and_only_secrets_are_closed(self):
@@ -131,6 +132,7 @@ class Files(InitCase):
         self.assertEqual('/etc/aviary/server.pem', self.setting(configuration, 'ssl.keyStore.location'))
 
 
+@timed
 class Existing(InitCase):
 
     def test_an_ensemble_without_tls_gets_certificates_and_the_steps(self):
@@ -180,6 +182,7 @@ class Existing(InitCase):
         self.assertRegex(steps, r'(?s)clientPort=2185\n.*server.1=localhost:2888:3888:participant\n.*sport = :2185')
 
 
+@timed
 class Renewing(InitCase):
 
     def test_only_what_ends_soon_is_renewed_and_authorities_stay(self):
@@ -214,6 +217,7 @@ class Renewing(InitCase):
         self.ends(2, 'certificates', 'renew', '.')
 
 
+@timed
 class Serving(InitCase):
 
     def test_a_doctor_without_a_certificate_leaves_no_warning_in_the_log(self):
@@ -320,6 +324,7 @@ class Serving(InitCase):
         self.assertNotIn('whitelist', self.says(configurations[0], 'hash'))
 
 
+@timed
 class Mistakes(InitCase):
     """The ten commonest, and what `aviary certificates check` says. The second is with the ports."""
 

@@ -6,7 +6,7 @@ import unittest
 import harness
 from harness import applications, bulk, isolated, neighbour, operations, rawclient, releases
 from harness.isolated import IsolatedCase, owned_by
-from harness.marks import needs_curator, needs_kazoo, only_aviary
+from harness.marks import needs_curator, needs_kazoo, not_in_ci, only_aviary
 from harness.neighbour import Breach, Neighbour
 
 LOCAL_SESSIONS = ("localSessionsEnabled=true", "localSessionsUpgradingEnabled=true")
@@ -81,6 +81,7 @@ class OneServer(SharingCase):
         self.assert_isolated(first, second, self.members)
 
 
+@not_in_ci
 class Control(SharingCase):
     """With `--no-isolated`, the same attempts succeed, although the root is closed."""
 
@@ -105,6 +106,7 @@ class Control(SharingCase):
         self.assert_breached(self.launch(applications.Kazoo, "jobs"), "app", ())
 
 
+@not_in_ci
 @needs_curator
 class Ensembles(SharingCase):
     def launch_both(self, members=None):
@@ -151,6 +153,7 @@ class Ensembles(SharingCase):
         member.connect("app", session=session).close_session()
 
 
+@not_in_ci
 @only_aviary
 class Inheritance(unittest.TestCase):
     """Which creates inherit, on a server whose /app, /apple and /jobs belong to one user."""

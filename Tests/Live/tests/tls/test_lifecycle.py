@@ -11,6 +11,7 @@ import ssl
 from harness import manual, rawclient, recordings
 from harness.deployment import WAIT_SECONDS, wait
 from harness.installed import ADMIN, DATA, LOG, NAMES, SECURE_PORT, SERVICE_UID, InstalledCase
+from harness.marks import not_in_ci, timed
 
 RELOADED = "reloaded the certificates"
 APP = "--client-dir orders/clients/app"
@@ -22,6 +23,8 @@ class LifecycleCase(InstalledCase):
             self.assertRaises(OSError, self.connect, host, certificate)
 
 
+@timed
+@not_in_ci
 class Lifecycle(LifecycleCase):
     def test_an_ensemble_survives_each_procedure_from_init_to_the_loss_of_a_majority(self):
         self.install()
@@ -293,6 +296,7 @@ class Lifecycle(LifecycleCase):
         self.assertEqual(f"{before},{self.lost[0].name}:{SECURE_PORT}\n", listed.read_text())
 
 
+@timed
 class EarlierRelease(LifecycleCase):
     def start_in_home(self, number):
         """That release keeps the data beside the zoo.cfg."""

@@ -10,6 +10,7 @@ import subprocess
 from harness import manual, operations, rawclient
 from harness.deployment import wait
 from harness.installed import ADMIN, DATA, InstalledCase
+from harness.marks import not_in_ci, timed
 
 TRUST_FILES = ("clients-ca.pem", "clients-crl.pem", "members-ca.pem", "members-crl.pem")
 RELOADED = "reloaded the certificates"
@@ -56,6 +57,8 @@ class RunbookCase(InstalledCase):
         self.assertIn("tenant.jobs.connections=5", self.workstation.run(f"aviary config show {ADMIN}"))
 
 
+@timed
+@not_in_ci
 class LostDirectory(RunbookCase):
     def test_the_cas_and_the_servers_files_make_a_working_directory(self):
         self.workstation.run("mv orders lost; mkdir orders; cp -r lost/authority orders")
@@ -112,6 +115,8 @@ class LostDirectory(RunbookCase):
         self.assert_nothing_lost()
 
 
+@timed
+@not_in_ci
 class DepartingAdministrator(RunbookCase):
     def reads_other_data_with(self, password):
         """For each member, whether an application that knows the password reads another's node."""

@@ -12,7 +12,7 @@ import harness
 from harness import ensembles
 from harness.continuity import GoesOn
 from harness.ensembles import APACHE, APACHE_39, AVIARY
-from harness.marks import FULL, needs_apache, needs_apache_39, needs_kazoo, only_in_full
+from harness.marks import FULL, needs_apache, needs_apache_39, needs_kazoo, not_in_ci, only_in_full
 from harness.quorum_ports import LEADER_INFO, LONGEST_ANSWER_SECONDS, asks_for_the_tree, encrypted, ports, set_lines
 from harness.tls import KEYS
 
@@ -58,6 +58,7 @@ class Secured(GoesOn):
         writers.stop()
 
 
+@not_in_ci
 @needs_kazoo
 class Encrypted(Secured):
 
@@ -201,6 +202,7 @@ class LetIn(unittest.TestCase):
             self.assertEqual(1, server.log_text()[before:].count('rejected a member'))
 
 
+@not_in_ci
 @needs_kazoo
 class Authenticated(Secured):
     """SASL DIGEST-MD5 between members."""

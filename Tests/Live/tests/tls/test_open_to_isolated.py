@@ -12,9 +12,11 @@ import harness
 from harness import manual, operations, rawclient, releases
 from harness.curator_session import CuratorSession
 from harness.deployment import DeploymentCase, wait
-from harness.marks import needs_apache_39, needs_curator
+from harness.marks import needs_apache_39, needs_curator, not_in_ci, timed
 
 
+@timed
+@not_in_ci
 @needs_apache_39
 @needs_curator
 class Checklist(DeploymentCase):

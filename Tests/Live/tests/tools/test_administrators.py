@@ -19,7 +19,7 @@ from harness import actions, admin, browser, bulk, certificates, operations, raw
 from harness.actions import Caller
 from harness.containers import Container, Images
 from harness.initialized import InitCase
-from harness.marks import only_aviary
+from harness.marks import not_in_ci, only_aviary
 from harness.private_network import ADDRESS, private_network
 
 SECRET = "planted-secret!"
@@ -77,6 +77,7 @@ class Sites(SiteCase):
         self.start(*actions.sole_member())
         self.check(with_password, administrators=(), grantees=())
 
+    @not_in_ci
     def test_password(self):
         self.start(*actions.sole_member(), *privileges(digest))
         self.check(with_password)
@@ -86,6 +87,7 @@ class Sites(SiteCase):
                    "sessionRequireClientSASLAuth=true")
         self.check(self.with_sasl, requires_login=True)
 
+    @not_in_ci
     @realm.needs_kdc
     def test_kerberos(self):
         kdc = realm.Realm()
@@ -96,6 +98,7 @@ class Sites(SiteCase):
         self.check(lambda user: Caller(("--keytab", str(kdc.keytab(user)))), requires_login=True,
                    over_http=dict.fromkeys(USERS, "stranger"))
 
+    @not_in_ci
     def test_init(self):
         folder = self.init("--servers", "localhost,localhost", "--clients", ",".join(USERS))
         files = sorted(folder.rglob("zoo.cfg"))
@@ -120,6 +123,7 @@ class Sites(SiteCase):
         self.check(with_certificate, requires_login=True, off=files[0].read_text().splitlines(),
                    over_http={"user": "shut out", "owner": "shut out", "grantee": "only a grantee"})
 
+    @not_in_ci
     def test_image(self):
         """Every user of ZOO_ENABLE_AUTH owns the root from the start."""
         with private_network():
@@ -532,6 +536,7 @@ class Rules(SiteCase):
             self.assertEqual([[0, 0, 200, 200, 200]] * 50, list(pool.map(log_in, range(50))))
         self.assertNotIn("throttled", server.log_text())
 
+    @not_in_ci
     def test_a_login_error_names_the_source_of_the_login(self):
         server = self.start(*self.sasl_settings())
         (self.folder / "stale").write_text('Client { org.apache.zookeeper.server.auth.DigestLoginModule required '
@@ -625,6 +630,7 @@ class Rules(SiteCase):
             self.assertEqual(200, self.http.send("unlock", {"anonymous": True}, {"Host": host})[0], host)
 
 
+@not_in_ci
 class Rebinding(browser.Browser):
     SCRIPT = """
         const post = (call, body) => fetch(`/api/${call}`,

@@ -8,7 +8,7 @@ import time
 import harness
 from harness import bulk, ensembles, operations, rawclient
 from harness.deployment import MAJORITY_START, DeploymentCase, ip, wait
-from harness.marks import only_aviary
+from harness.marks import only_aviary, timed
 from harness.tools import UNPRIVILEGED, ToolCase
 
 ALONE = "running standalone on the data"
@@ -159,6 +159,7 @@ class AllClear(ToolCase):
         self.assertNotIn("jute.maxbuffer", server.log_text())
 
 
+@timed
 class GuessedPorts(DeploymentCase):
     """The `server.N` lines have no client ports, so the doctor tries the port of the server that it was given."""
 

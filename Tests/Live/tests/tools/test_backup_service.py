@@ -9,10 +9,12 @@ import harness
 from harness import manual
 from harness.deployment import WAIT_SECONDS, wait
 from harness.installed import ADMIN, BACKUP_UNIT, NAMES, UNIT, InstalledCase
+from harness.marks import timed
 
 STATE = f"/var/lib/{BACKUP_UNIT['StateDirectory']}"
 
 
+@timed
 class BackupService(InstalledCase):
     def start_service(self):
         """Does what systemd would, on the workstation."""

@@ -13,6 +13,7 @@ import xml.etree.ElementTree
 
 import harness
 from harness import rawclient
+from harness.marks import not_in_ci
 
 LONGEST_RUN_SECONDS = 60
 WORKLOADS = ('get', 'exists', 'children', 'set', 'create', 'ephemeral', 'multi', 'mixed', 'watch', 'connect')
@@ -82,6 +83,7 @@ class BenchCase(unittest.TestCase):
         self.assertEqual({'zookeeper'}, children(self.server))
 
 
+@not_in_ci
 class Workloads(BenchCase):
 
     def test_every_workload_measures_and_leaves_nothing(self):
@@ -303,6 +305,7 @@ class Shows(BenchCase):
         self.assertTrue(shown.endswith(b'\r\x1b[K'), shown[-40:])
 
 
+@not_in_ci
 @unittest.skipUnless(harness.has_apache(), "java or Apache's jars are not installed (Debian package zookeeper)")
 class AgainstApache(BenchCase):
     template = 'apache'

@@ -10,7 +10,7 @@ import struct
 from harness import bulk, ensembles, feed, free_port, operations, rawclient, wait_until
 from harness.feed import QUICK_PURGES, SUPER, FeedCase, Mirror
 from harness.initialized import InitCase
-from harness.marks import needs_apache, needs_kazoo, only_aviary
+from harness.marks import needs_apache, needs_kazoo, not_in_ci, only_aviary
 from harness.steady_writer import SteadyWriter
 
 EPHEMERAL = 1
@@ -327,6 +327,7 @@ class Faults(FeedCase):
         self.assertIn("diverged", mirror.errors)
         self.assertNotIn("/app/missed", mirror.copy)
 
+    @not_in_ci
     @needs_apache
     def test_a_reader_continues_from_an_apache_leader_to_an_aviary_leader(self):
         members = self.ensemble(leader=ensembles.APACHE)

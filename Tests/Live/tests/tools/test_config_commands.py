@@ -8,7 +8,7 @@ import harness
 from harness import ensembles, operations, rawclient
 from harness.ensembles import APACHE_39, AVIARY
 from harness.isolated import IsolatedCase
-from harness.marks import needs_apache_39, only_aviary
+from harness.marks import needs_apache_39, only_aviary, timed
 from harness.tools import ToolCase
 
 SUPER = ("--auth", f"digest:{harness.SUPER_USER}")
@@ -163,9 +163,8 @@ class Members(ToolCase):
         self.ends(0, *doctor)
 
 
+@timed
 class Secured(IsolatedCase):
-    has_real_timeouts = True
-
     def test_a_hung_member_is_named_and_holds_nothing_up(self):
         self.start()
         login = self.login()

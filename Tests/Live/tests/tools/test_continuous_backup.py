@@ -13,7 +13,7 @@ import time
 import harness
 from harness import bulk, feed, operations, rawclient, roundtrip, wait_until
 from harness.feed import QUICK_PURGES, SUPER, FeedCase
-from harness.marks import needs_apache, only_aviary
+from harness.marks import needs_apache, not_in_ci, only_aviary
 from harness.steady_writer import SteadyWriter
 
 
@@ -460,9 +460,11 @@ class Faults(BackupCase):
     def test_a_killed_backup_verifies_and_resumes(self):
         self.kill_repeatedly(6)
 
+    @not_in_ci
     def test_fifty_kills_leave_a_backup_that_verifies(self):
         self.kill_repeatedly(50)
 
+    @not_in_ci
     def test_the_loss_of_all_members_costs_at_most_two_seconds_of_writes(self):
         members = self.ensemble()
         self.follow(members).wait_for(event="ready")

@@ -13,6 +13,7 @@ import unittest
 
 import harness
 from harness import rawclient
+from harness.marks import not_in_ci
 
 PROGRAM = harness.BIN / "aviary"
 # The instruction of a failed precondition and its signal, and code that pushes onto the stack forever.
@@ -172,6 +173,7 @@ class PlantedFaults(CrashCase):
             self.assertIn(reason, refused.stderr)
 
 
+@not_in_ci
 class Release(PlantedFaults):
     """The same, with the program from a release's archive and that release's symbols."""
 

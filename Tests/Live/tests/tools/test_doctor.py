@@ -12,7 +12,7 @@ from collections.abc import Iterator
 import harness
 import peers
 from harness import doctor, ensembles, private_network, process_faults, proxied, rawclient
-from harness.marks import needs_apache_39
+from harness.marks import needs_apache_39, not_in_ci
 
 OBSERVER = 4
 MOST_CONNECTIONS = 60
@@ -363,6 +363,7 @@ class FaultsOfOneAviary(FaultsOfOne, unittest.TestCase):
             self.assert_finds(address, 'open-to-all')
 
 
+@not_in_ci
 @needs_apache_39
 @needs_compiler
 class FaultsOfApache(Faults, unittest.TestCase):
@@ -376,6 +377,7 @@ class FaultsOfApache(Faults, unittest.TestCase):
                           f'{self.observer.hosts} says it is server {OBSERVER}, and so does {other.hosts}.')
 
 
+@not_in_ci
 @needs_apache_39
 @needs_compiler
 class FaultsOfOneApache(FaultsOfOne, unittest.TestCase):

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 import harness
 from harness import doctor, ensembles, private_network, rawclient
 from harness.ensembles import APACHE_39, AVIARY
-from harness.marks import needs_apache_39
+from harness.marks import needs_apache_39, not_in_ci, timed
 from harness.tls import KEYS, SecureServer
 
 PIPELINED = 10
@@ -71,6 +71,7 @@ def load(server: harness.Server) -> Iterator[None]:
         client.close_session()
 
 
+@timed
 @unittest.skipIf(harness.is_apache(), 'Apache has tests of its own')
 class HealthyAviary(Healthy):
 
@@ -110,6 +111,7 @@ class HealthyAviary(Healthy):
         self.assert_healthy_under_load(self.ensemble(*[AVIARY] * 5, observers=(4, 5)))
 
 
+@not_in_ci
 @needs_apache_39
 class HealthyApache(Healthy):
 

@@ -8,6 +8,7 @@ import unittest
 
 import harness
 from harness.deployment import DeploymentCase
+from harness.marks import timed
 from harness.tools import ToolCase
 
 
@@ -203,6 +204,7 @@ class SeparateLogDisk(ToolCase):
         subprocess.run(report["undo"], shell=True, check=True, capture_output=True, env=dict(os.environ, PATH=path))
 
 
+@timed
 class OnSeparateHosts(DeploymentCase, ToolCase):
     def test_one_member_survives_the_loss_of_the_others(self):
         leader, survivor, other = self.deploy("skipACL=yes")

@@ -13,7 +13,7 @@ import harness
 from harness import bulk, doctor, ensembles, isolated, neighbour, operations, rawclient, releases, session_secrets
 from harness.ensembles import APACHE_39, AVIARY
 from harness.isolated import IsolatedCase
-from harness.marks import needs_apache_39, only_aviary
+from harness.marks import needs_apache_39, not_in_ci, only_aviary
 from harness.rawclient import ANYONE
 from harness.session_secrets import NO_KEYS, SECRETS, Keys
 from harness.tools import ToolCase
@@ -35,6 +35,7 @@ def as_superuser(case, server):
     return client
 
 
+@not_in_ci
 class Init(IsolatedCase):
     KEYS = {"acl.inherit=/", "sessionSecret.file=session-secret", "sessionSecret.step=require"}
 
@@ -194,6 +195,7 @@ class Init(IsolatedCase):
                 is_over.set()
 
 
+@not_in_ci
 class IsolatedSite(IsolatedCase):
     def test_the_doctor_finds_nothing_and_an_open_node_does_not_change_that(self):
         self.start()
@@ -280,6 +282,7 @@ class IsolatedSite(IsolatedCase):
         self.assertEqual([], [name for name, output in outputs.items() if any(form in output for form in forms)])
 
 
+@not_in_ci
 @only_aviary
 class Doctor(ToolCase):
     """Three members, of which the first has other keys than the rest."""
@@ -396,6 +399,7 @@ class Doctor(ToolCase):
         self.assert_verdict(1, "quota-enforcement")
 
 
+@not_in_ci
 @only_aviary
 class RestoreSubtree(ToolCase):
     """A backup from before the isolation. Since then /app/gone was deleted, and the other nodes were closed."""

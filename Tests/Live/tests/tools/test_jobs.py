@@ -8,7 +8,7 @@ import subprocess
 import termios
 
 from harness import deployment, locks, rawclient, wait_until
-from harness.marks import FULL, needs_aviary
+from harness.marks import FULL, needs_aviary, timed
 
 # It notes a signal, and ends only when the test lets it.
 WORKER = """
@@ -24,6 +24,7 @@ def state(pid):
         return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
 
 
+@timed
 @needs_aviary
 class Jobs(locks.LockCase):
     def lock(self, *options):
@@ -163,6 +164,7 @@ class Jobs(locks.LockCase):
         self.assertEqual(self.run_aviary(*words)[0], 125)
 
 
+@timed
 class SilentFollower(deployment.DeploymentCase):
     def test_jobs_survive_when_their_follower_stops_responding(self):
         self.deploy()

@@ -14,12 +14,13 @@ import harness
 import peers
 from harness import ensembles, proxied, rawclient, wait_until
 from harness.locks import AVIARY, SESSION_SECONDS, LockCase
-from harness.marks import CURATOR_JARS, needs_aviary, needs_curator, needs_kazoo
+from harness.marks import CURATOR_JARS, needs_aviary, needs_curator, needs_kazoo, not_in_ci, timed
 
 WORKER = [sys.executable, '-S', '-E', str(peers.FOLDER / 'lock_worker.py')]
 ROUNDS = 60
 
 
+@not_in_ci
 @needs_aviary
 class Contention(LockCase):
     """Each takes the lock many times, and all note who was inside."""
@@ -64,6 +65,7 @@ class Contention(LockCase):
         self.contend(self.swift('both'), self.curator(), self.swift('curator'))
 
 
+@timed
 @needs_aviary
 class Failures(LockCase):
     """A holder fails while it writes to something that refuses old tokens."""
@@ -146,6 +148,7 @@ class Failures(LockCase):
         self.assertIsNone(second.poll())
 
 
+@timed
 @needs_aviary
 class Commands(LockCase):
     """What scripts rely on."""

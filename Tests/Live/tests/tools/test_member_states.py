@@ -10,7 +10,7 @@ import subprocess
 import harness
 from harness import rawclient
 from harness.deployment import MAJORITY_START, WAIT_SECONDS, DeploymentCase, wait
-from harness.marks import needs_apache_39
+from harness.marks import needs_apache_39, not_in_ci, timed
 from harness.tools import UNPRIVILEGED
 
 ADMINISTRATOR = ("--auth", "digest:super:secret")
@@ -49,6 +49,7 @@ class Site(DeploymentCase):
         return {member["id"]: member["state"] for member in self.status(*words, on=on)["members"]}
 
 
+@timed
 class UnwritableVoters(Site):
     """With the default whitelist, under which only the word `wait` shows the problem."""
 
@@ -81,6 +82,7 @@ class UnwritableVoters(Site):
         self.assertEqual({leader.number, sound.number}, set(self.states(leader.hosts)))
         self.assertTrue(sound.write())
 
+    @not_in_ci
     def test_an_unwritable_leader_hands_over_and_counts_again_after_the_repair(self):
         self.set_writable(self.leader, False)
         self.assertIn("none may fail", self.change(0, self.leader, "transfer"))
@@ -90,11 +92,13 @@ class UnwritableVoters(Site):
         self.serving()
         self.change(0, self.first, "remove", self.second.number, "--dry-run")
 
+    @not_in_ci
     def test_an_unwritable_leader_can_be_removed(self):
         self.set_writable(self.leader, False)
         self.change(0, self.first, "remove", self.leader.number)
         self.assertTrue(self.new_leader(self.first, self.second).write())
 
+    @not_in_ci
     def test_an_unwritable_follower_can_be_demoted_but_not_promoted(self):
         self.set_writable(self.first, False)
         self.change(0, self.leader, "demote", self.first.number)
@@ -102,6 +106,7 @@ class UnwritableVoters(Site):
         self.assertTrue(self.second.write())
 
 
+@timed
 class FromInit(Site):
     """The commands run on a follower, which has no client certificate and reaches only its own plaintext port."""
 
@@ -144,6 +149,7 @@ class FromInit(Site):
             self.assertIn(f"Server {dead.number} cannot be reached", found)
 
 
+@timed
 class AskingOneMember(Site):
     """Each member has another client port, so that no guess finds one."""
 
@@ -175,6 +181,7 @@ class AskingOneMember(Site):
         self.assertIn("malformed", self.ask(everything, seconds="ten"))
         self.assertIn("load", self.relayed_words(everything, everything, seconds=-1))
 
+    @not_in_ci
     def test_without_a_whitelist_it_answers_on_loopback_and_administrators(self):
         _, here, other = self.deploy_with(None, None, None)
         self.assertEqual("unknown", self.states(here.hosts)[other.number])
@@ -185,6 +192,7 @@ class AskingOneMember(Site):
         self.assertIn(f"Server {other.number} cannot be reached",
                       self.ends(1, "doctor", f"127.0.0.1:{here.address[1]}", "--seconds", 0, on=here))
 
+    @not_in_ci
     @needs_apache_39
     def test_without_a_member_to_ask_a_plan_says_whose_disk_was_not_checked(self):
         for host in self.hosts:
@@ -194,12 +202,14 @@ class AskingOneMember(Site):
         self.assertIn(f"server {follower.number} is assumed to be able to write",
                       self.change(0, leader, "transfer", "--dry-run"))
 
+    @not_in_ci
     def test_the_doctor_finds_the_wrong_clock_of_a_member_that_it_does_not_reach(self):
         _, here, other = self.deploy_with("*", "*", "*")
         self.ends(0, "doctor", here.hosts, "--seconds", 0, "--only", "clocks")
         other.disk.become(clock_seconds=60)
         self.assertIn(f"server {other.number}'s clock", self.ends(1, "doctor", here.hosts, "--seconds", 0))
 
+    @not_in_ci
     def test_many_callers_share_a_few_surveys_beside_a_frozen_member(self):
         leader, _, frozen = self.deploy_with("*", "*", "*")
         frozen.process.send_signal(signal.SIGSTOP)
@@ -211,6 +221,7 @@ class AskingOneMember(Site):
         self.assertIn("too many surveys are waiting; try again\n", periods)
 
 
+@timed
 class Strangers(Site):
     """The first member is dead, and a follower of another ensemble has its id and its client port."""
 
@@ -241,6 +252,7 @@ class Strangers(Site):
         self.assertEqual(0, self.status(entry.hosts)["mayFail"])
         self.change(0, entry, "remove", 1)
 
+    @not_in_ci
     def test_a_member_that_is_asked_shows_up_the_stranger(self):
         _, leader = self.deploy_beside_a_stranger("srvr,mntr", second_port=2182)
         self.assert_only_the_dead_member_can_go(leader)
@@ -250,6 +262,7 @@ class Strangers(Site):
         self.assertEqual("down", self.states(second.hosts)[1])
         self.assert_only_the_dead_member_can_go(second)
 
+    @not_in_ci
     @needs_apache_39
     def test_a_stranger_does_not_take_the_place_of_a_hidden_follower_in_apaches_count(self):
         for host in self.hosts[1:]:
@@ -258,6 +271,7 @@ class Strangers(Site):
         self.assertIn("would lose quorum", self.change(1, leader, "remove", 2, "--dry-run"))
         self.ends(0, "ensemble", "remove", 1, "--server", f"{leader.hosts},{second.hosts}", *ADMINISTRATOR)
 
+    @not_in_ci
     def test_without_a_count_or_a_member_to_ask_the_commands_say_what_they_assume(self):
         _, leader = self.deploy_beside_a_stranger("srvr")
         stranger = self.hosts[0].hosts
@@ -267,6 +281,8 @@ class Strangers(Site):
                       self.ends(3, "doctor", leader.hosts, "--seconds", 0, "--only", "wrong-myid"))
 
 
+@timed
+@not_in_ci
 class HealthySites(Site):
     """Every change of members works from one address, whatever the members run and allow."""
 

@@ -11,7 +11,7 @@ import harness
 from harness import operations, separate_stores
 from harness.background_writer import BackgroundWriter
 from harness.deployment import DeploymentCase, children
-from harness.marks import JARS_OF_310, needs_apache, needs_apache_39, needs_apache_310, needs_kazoo
+from harness.marks import JARS_OF_310, needs_apache, needs_apache_39, needs_apache_310, needs_kazoo, not_in_ci, timed
 from harness.private_network import ADDRESS
 from harness.secured import DEFAULT_TIMEOUTS, SecuredCase
 from harness.tools import ToolCase
@@ -243,6 +243,8 @@ def run_on(host, *words):
     return json.loads(run.stdout)
 
 
+@timed
+@not_in_ci
 @needs_kazoo
 class Ensembles(SecuredCase):
     def move(self, hosts, value=b"", login=(), **options):
@@ -304,6 +306,8 @@ class Ensembles(SecuredCase):
         self.assertEqual(SASL_REQUIRED, self.hosts[0].client().create("/anonymous").error)
 
 
+@timed
+@not_in_ci
 @needs_kazoo
 @needs_apache_310
 class SeparateStores(DeploymentCase):

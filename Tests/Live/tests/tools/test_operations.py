@@ -12,6 +12,7 @@ import subprocess
 import harness
 from harness import doctor
 from harness.deployment import WAIT_SECONDS, DeploymentCase, Host, wait
+from harness.marks import not_in_ci, timed
 
 SECURE_PORT = 2281
 
@@ -73,6 +74,7 @@ class Secured(DeploymentCase):
         return {one["check"]: one["problem"] for one in reversed(kept)}
 
 
+@timed
 class View(Secured):
 
     def console(self):
@@ -131,6 +133,8 @@ class View(Secured):
         subprocess.run([*words, "setAcl", "/", acl], check=True, capture_output=True, timeout=WAIT_SECONDS)
 
 
+@timed
+@not_in_ci
 class Membership(Secured):
 
     def start_with_spares(self, *numbers):

@@ -10,8 +10,7 @@ TIME_LIMIT_SECONDS = 1800
 
 
 class FirstRun(PlaybookCase):
-    # Ansible keeps the processors as busy as a compiler does, so the inventory raises the leader's timeout.
-    has_real_timeouts = False
+    """Not `timed`: Ansible is as busy as a compiler, so the inventory raises the leader's timeout."""
 
     def inventory(self) -> str:
         (text,) = re.findall(r"(?ms)^```yaml\n(.*?)^```$", manual.section("ansible.md", "Install an ensemble"))

@@ -10,12 +10,15 @@ import harness
 from harness import damage, manual
 from harness.deployment import DeploymentCase, wait
 from harness.installed import ADMIN, DATA, LOG, NAMES, SERVICE_UID, InstalledCase
+from harness.marks import not_in_ci, timed
 from harness.tools import ToolCase
 
 ZOO_CFG = "/etc/aviary/zoo.cfg"
 GROWING = ("skipACL=yes", "reconfigEnabled=true", "standaloneEnabled=false")
 
 
+@timed
+@not_in_ci
 class FromInit(InstalledCase):
     def change_members(self, *numbers):
         """Replaces members of the first three; no zoo.cfg lists the result."""
@@ -127,6 +130,7 @@ class FromInit(InstalledCase):
         self.assert_one_ensemble()
 
 
+@timed
 class Salvage(DeploymentCase, ToolCase):
     def setUp(self):
         super().setUp()
@@ -221,6 +225,7 @@ class Salvage(DeploymentCase, ToolCase):
         self.assertEqual(self.written, self.survivor.nodes())
 
 
+@timed
 class Advice(DeploymentCase, ToolCase):
     def test_unrelated_servers_pass_the_status(self):
         *leaders, alone = self.hosts

@@ -5,7 +5,7 @@ import unittest
 
 import harness
 from harness import ensembles, wait_until
-from harness.marks import needs_apache, needs_kazoo
+from harness.marks import needs_apache, needs_kazoo, not_in_ci
 
 if harness.optional('kazoo'):
     from kazoo.client import KazooClient
@@ -183,6 +183,7 @@ class Members(unittest.TestCase):
         self.assertEqual([], self.ensemble.disagreements())
 
 
+@not_in_ci
 @needs_apache
 class MixedMembers(Members):
     kinds = (ensembles.AVIARY, ensembles.APACHE, ensembles.AVIARY)

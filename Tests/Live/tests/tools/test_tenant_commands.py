@@ -14,6 +14,7 @@ import time
 
 from harness import applications, bulk, free_port, isolated, operations, rawclient, realm, releases, tenants, wait_until
 from harness.isolated import acls, owned_by
+from harness.marks import not_in_ci
 from harness.operations import LIMIT_REACHED, QUOTA_EXCEEDED
 from harness.rawclient import EPHEMERAL, NO_AUTH, OK
 
@@ -87,6 +88,7 @@ class OneServer(LimitedCase):
         self.assertEqual({"/app": owned_by("app"), "/app/a": own, "/app/a/b": owned_by("app")}, acls(admin, "/app"))
 
 
+@not_in_ci
 class Variations(LimitedCase):
     def test_rights_are_checked_before_the_first_write(self):
         self.start("administrators=x509:CN=jobs,O=orders", count=1)
@@ -222,6 +224,7 @@ class Variations(LimitedCase):
         self.assertEqual(owned_by("new"), acls(client, "/new")["/new/a"])
 
 
+@not_in_ci
 class Large(LimitedCase):
     def start_with_observer(self):
         self.start()

@@ -10,7 +10,7 @@ import time
 import harness
 from harness import admin, browser, bulk, operations, process_faults, rawclient, typist, wait_until
 from harness.initialized import InitCase
-from harness.marks import needs_kazoo, only_aviary
+from harness.marks import needs_kazoo, not_in_ci, only_aviary, timed
 from harness.tools import ToolCase, binary
 
 SUPER = ("--auth", f"digest:{harness.SUPER_USER}")
@@ -218,6 +218,8 @@ class Members(TopCase):
             self.assertTrue(any("problem" in member for member in summary["members"]))
 
 
+@timed
+@not_in_ci
 class Large(TopCase):
     def assert_first(self, ensemble, client, path, action, pause):
         with repeating(action, pause):
@@ -300,6 +302,7 @@ class Large(TopCase):
         self.assertEqual("/jobs", self.value("top", server.hosts, *SUPER)["top"]["path"][0]["name"])
 
 
+@not_in_ci
 @only_aviary
 @needs_kazoo
 class Secured(InitCase):
