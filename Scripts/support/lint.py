@@ -1,5 +1,6 @@
 """Lints Python, shell, JavaScript, C, the workflows and the playbook, except the files in Scripts/lint-exempt.txt."""
 
+import argparse
 import collections
 import json
 import os
@@ -39,8 +40,8 @@ def language(path: pathlib.Path) -> str | None:
     return next((name for pattern, name in INTERPRETERS.items() if re.match(b"#!.*" + pattern, first)), None)
 
 
-def new_files(root: pathlib.Path) -> list[str]:
-    """All files, committed or not, except the exempt ones, which are followed through renames."""
+def new_and_exempt_files(root: pathlib.Path) -> tuple[list[str], list[str]]:
+    """All files, committed or not. The exempt ones are followed through renames."""
     with tempfile.TemporaryDirectory() as scratch:
         # A private index lets git see files that were moved or created without `git add`.
         environment = os.environ | {"GIT_INDEX_FILE": f"{scratch}/index"}
@@ -60,7 +61,8 @@ def new_files(root: pathlib.Path) -> list[str]:
     for _, old, *new in (change.split("\t") for change in changes if change):
         if old in exempt:
             exempt = exempt - {old} | set(new)
-    return [name for name in files if name not in exempt and (root / name).exists()]
+    files = [name for name in files if (root / name).exists()]
+    return [name for name in files if name not in exempt], [name for name in files if name in exempt]
 
 
 def succeeds(*command: str | pathlib.Path, **environment: str) -> bool:
@@ -188,8 +190,16 @@ def is_test(name: str) -> bool:
 
 
 def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--exempt", action="store_true", help="only print the present names of the exempt files")
+    options = parser.parse_args()
+    new, exempt = new_and_exempt_files(ROOT)
+    if options.exempt:
+        print(*exempt, sep="\n")
+        return
+
     files: dict[str | None, list[str]] = collections.defaultdict(list)
-    for name in new_files(ROOT):
+    for name in new:
         files[language(ROOT / name)].append(name)
     linters: dict[Callable[[list[str]], bool | None], list[str]] = {
         ruff: files["python"],

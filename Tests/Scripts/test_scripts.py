@@ -67,11 +67,11 @@ class Exemptions(unittest.TestCase):
             (root / "old.py").write_text("import os\n")
             commit()
             (root / "old.py").rename(root / "moved.py")
-            self.assertEqual([lint.EXEMPT], lint.new_files(root))
+            self.assertEqual(([lint.EXEMPT], ["moved.py"]), lint.new_and_exempt_files(root))
             commit()
             (root / "moved.py").write_text("rewritten = True\n")
             (root / "old.py").write_text("new = True\n")
-            self.assertEqual([lint.EXEMPT, "old.py"], lint.new_files(root))
+            self.assertEqual(([lint.EXEMPT, "old.py"], ["moved.py"]), lint.new_and_exempt_files(root))
 
 
 class Build(unittest.TestCase):
