@@ -40,7 +40,7 @@ package enum SecretSetting {
         if key.hasPrefix("server.") {
             return (try? MemberLine.member(ServerID(1), value, allowsSeveral: true)) == nil
         }
-        return hostKeys.contains(key) && !HostText.isHost(value.withoutBrackets)
+        return hostKeys.contains(key) && !HostText.isBareHost(value.withoutBrackets)
     }
 }
 

@@ -348,19 +348,6 @@ private final class ChildLists: Sendable {
     }
 }
 
-extension Array {
-    /// The first index at which the predicate holds. The predicate must hold for all later elements
-    /// too.
-    fileprivate func partitioningIndex(where holds: (Element) -> Bool) -> Int {
-        var (low, high) = (0, count)
-        while low < high {
-            let middle = (low + high) / 2
-            if holds(self[middle]) { high = middle } else { low = middle + 1 }
-        }
-        return low
-    }
-}
-
 extension ByteString {
     fileprivate func contains(_ other: ByteString) -> Bool {
         let (own, wanted) = (bytes, other.bytes)

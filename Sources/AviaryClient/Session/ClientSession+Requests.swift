@@ -184,13 +184,8 @@ extension ClientSession {
     private func index<Requests: RandomAccessCollection<Element>, Element>(
         of sequence: UInt64, in requests: Requests, by number: (Element) -> UInt64
     ) -> Int? where Requests.Index == Int {
-        var low = requests.startIndex
-        var high = requests.endIndex
-        while low < high {
-            let middle = low + (high - low) / 2
-            if number(requests[middle]) < sequence { low = middle + 1 } else { high = middle }
-        }
-        return low < requests.endIndex && number(requests[low]) == sequence ? low : nil
+        let index = requests.partitioningIndex { number($0) >= sequence }
+        return index < requests.endIndex && number(requests[index]) == sequence ? index : nil
     }
 
     /// Returns the bytes to write to the connection, and records their send time.

@@ -146,7 +146,7 @@ package struct ConnectString: Hashable, Sendable {
 
         // Errors and logs print the hosts. One with a login spoils the whole list, because a comma
         // in its password makes the neighbours pieces of that.
-        guard isHost(name) else {
+        guard isNameOrAddress(name) else {
             throw refusal("has no valid host: write host:port, without a login or options")
         }
         if port.isEmpty { return Host(name: String(name), port: defaultPort) }
@@ -156,7 +156,7 @@ package struct ConnectString: Hashable, Sendable {
         return Host(name: String(name), port: Int(number))
     }
 
-    private static func isHost(_ name: Substring) -> Bool {
+    private static func isNameOrAddress(_ name: Substring) -> Bool {
         func isName(_ text: Substring) -> Bool {
             !text.isEmpty && text.allSatisfy { $0.isLetter || $0.isNumber || ".-_".contains($0) }
         }

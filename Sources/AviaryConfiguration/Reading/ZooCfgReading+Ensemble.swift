@@ -66,7 +66,7 @@ extension ZooCfgReading {
         }
         let entries = try ZooCfg.entries(of: text, file: path)
         for entry in entries { try checkIsDynamic(entry, path) }
-        let members = withoutRepetitions(entries, in: path)
+        let members = lastForEachMember(entries, in: path)
         let version = Self.version(inName: path)
         do throws(ConfigurationError) {
             return (try read(members, file: path, version: version), path)
@@ -84,7 +84,7 @@ extension ZooCfgReading {
 
     /// Keeps the last of several lines for one member, as in a file that a container's script
     /// appends to on every start.
-    mutating func withoutRepetitions(
+    mutating func lastForEachMember(
         _ entries: [PropertiesText.Entry], in file: String
     ) -> [PropertiesText.Entry] {
         var last: [String: PropertiesText.Entry] = [:]

@@ -31,7 +31,7 @@ struct ZooCfgReading {
     ) throws(ConfigurationError) {
         let entries = flags + later
         let flagSources = Set(flags.compactMap(\.source))
-        memberEntries = withoutRepetitions(
+        memberEntries = lastForEachMember(
             entries.filter { EnsembleReader.reads($0.key) }, in: file)
         let others = entries.filter { !EnsembleReader.reads($0.key) }.map { entry in
             var entry = entry

@@ -94,7 +94,7 @@ struct AccessControl: Sendable {
         }
 
         var result: [ACL] = []
-        for entry in Self.withoutRepetition(acl.list) {
+        for entry in acl.list.uniqued() {
             guard entry.identity.scheme == Scheme.auth else {
                 guard entry.identity.isWellFormed else { throw .invalidACL }
                 result.append(entry)
@@ -107,7 +107,7 @@ struct AccessControl: Sendable {
             if result.count == countBefore { throw .invalidACL }
         }
 
-        result = Self.withoutRepetition(result)
+        result = result.uniqued()
         let bytes = result.reduce(0) { $0 + $1.byteCount }
         guard result.count <= maximumEntries, bytes <= maximumBytes else { throw .invalidACL }
         return result
@@ -116,12 +116,6 @@ struct AccessControl: Sendable {
     private func standsInForAuth(_ identity: Identity) -> Bool {
         identity.scheme == Scheme.digest || identity.scheme == Scheme.x509
             || identity.scheme == Scheme.sasl && schemes.contains(.sasl)
-    }
-
-    private static func withoutRepetition(_ list: [ACL]) -> [ACL] {
-        if list.count == 1 { return list }
-        var seen: Set<ACL> = []
-        return list.filter { seen.insert($0).inserted }
     }
 
     /// Whether the id has two parts under Java's `split`, which drops trailing empty parts.

@@ -1,3 +1,5 @@
+import AviaryWire
+
 /// One connection's watches on one path.
 struct Watcher: Sendable {
     let slot: UInt32
@@ -70,11 +72,7 @@ struct WatcherPage: Sendable {
     }
 
     private func position(of slot: UInt32) -> (index: Int, isPresent: Bool) {
-        var (low, high) = (0, watchers.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if watchers[middle].slot < slot { low = middle + 1 } else { high = middle }
-        }
-        return (low, low < watchers.count && watchers[low].slot == slot)
+        let index = watchers.partitioningIndex { $0.slot >= slot }
+        return (index, index < watchers.count && watchers[index].slot == slot)
     }
 }

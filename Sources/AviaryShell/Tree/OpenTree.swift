@@ -189,16 +189,3 @@ extension OpenTree.Line {
 
     var indent: String { String(repeating: "  ", count: level) }
 }
-
-extension [String] {
-    /// The first index at which the predicate holds. The predicate must hold for all later elements
-    /// too.
-    fileprivate func partitioningIndex(where holds: (String) -> Bool) -> Int {
-        var range = startIndex..<endIndex
-        while !range.isEmpty {
-            let middle = range.lowerBound + range.count / 2
-            range = holds(self[middle]) ? range.lowerBound..<middle : middle + 1..<range.upperBound
-        }
-        return range.lowerBound
-    }
-}

@@ -87,12 +87,6 @@ struct History {
 
     /// The number of transactions up to and including a zxid.
     private func count(upTo zxid: Zxid) -> Int {
-        var low = 0
-        var high = entries.count
-        while low < high {
-            let middle = (low + high) / 2
-            if entries[middle].zxid <= zxid { low = middle + 1 } else { high = middle }
-        }
-        return low
+        entries.partitioningIndex { $0.zxid > zxid }
     }
 }

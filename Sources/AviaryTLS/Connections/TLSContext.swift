@@ -194,7 +194,7 @@ package final class TLSContext: Sendable {
         // A server does not default to the system's CAs, because those CAs certify hosts, not
         // client identities.
         let trust = trustStores.map { $0 ?? (roles == [.server] ? TrustStore.none : .system) }
-        let issuers = unique(trust.flatMap(\.certificates))
+        let issuers = trust.flatMap(\.certificates).uniqued()
         var revocations: RevocationList?
         if let path = settings.revocationFile {
             revocations = try RevocationList(path, issuers: issuers)
@@ -218,10 +218,10 @@ package final class TLSContext: Sendable {
         let notices = keyStores.flatMap { $0?.notices ?? [] } + trust.flatMap(\.notices)
         return Material(
             contexts: contexts, keys: keys, verifiers: verifiers,
-            notices: unique(notices) + (revocations?.notices ?? []), revocations: revocations,
+            notices: notices.uniqued() + (revocations?.notices ?? []), revocations: revocations,
             loaded: LoadedCertificates(
                 own: keys[.server]?.certificate,
-                trusted: unique(trustStores.flatMap { $0?.certificates ?? [] }),
+                trusted: trustStores.flatMap { $0?.certificates ?? [] }.uniqued(),
                 revoked: revocations?.entries ?? []), stamps: stamps)
     }
 
@@ -232,12 +232,6 @@ package final class TLSContext: Sendable {
         var stores: [StoreFile: Store] = [:]
         for case let file? in files where stores[file] == nil { stores[file] = try read(file) }
         return files.map { $0.flatMap { stores[$0] } }
-    }
-
-    /// Keeps the first of equal elements.
-    static func unique<Element: Hashable>(_ elements: [Element]) -> [Element] {
-        var seen: Set<Element> = []
-        return elements.filter { seen.insert($0).inserted }
     }
 
     private static let signatureAlgorithms: [SignatureAlgorithm] = [

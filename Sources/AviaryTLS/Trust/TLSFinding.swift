@@ -182,7 +182,7 @@ extension TLSContext {
                 settings.trustStore(as: role)?.passwordPath,
             ]
         }
-        for path in Self.unique(secrets.compactMap { $0 }) where FileBytes.isReadableByAll(path) {
+        for path in secrets.compactMap(\.self).uniqued() where FileBytes.isReadableByAll(path) {
             findings.append(
                 TLSFinding(.note, "every user of this machine can read \(path): chmod 600 \(path)"))
         }

@@ -43,7 +43,7 @@ struct EnsembleGrowth {
         if let names, !names.servers.isEmpty { try addServers(names, to: &report) }
 
         let known = ensemble.clients
-        for client in clients.withoutRepetitions {
+        for client in clients.uniqued() {
             guard !known.contains(client) else {
                 report.notes.append(note(onExisting: client))
                 continue

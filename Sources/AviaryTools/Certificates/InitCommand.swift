@@ -198,7 +198,7 @@ package struct InitCommand: AsyncParsableCommand {
                 "the packaged service cannot write to /etc/aviary/data; for it, start over with "
                     + "--data-dir /var/lib/aviary")
         }
-        let subtrees = clientNames.withoutRepetitions.compactMap { client in
+        let subtrees = clientNames.uniqued().compactMap { client in
             SecuredEnsemble.subtree(of: client).map { "\($0):\(ensemble.firstSubject(of: client))" }
         }
         var folder = NewFolder()
@@ -231,7 +231,7 @@ package struct InitCommand: AsyncParsableCommand {
                 of: server, isMember: report.servers.count > 1, to: &folder,
                 under: "\(server.folder)/")
         }
-        report.clients = ([SecuredEnsemble.administrator] + clientNames).withoutRepetitions
+        report.clients = ([SecuredEnsemble.administrator] + clientNames).uniqued()
         for client in report.clients {
             try ensemble.addClient(
                 ensemble.firstSubject(of: client), servers: report.connect, access: report.access,

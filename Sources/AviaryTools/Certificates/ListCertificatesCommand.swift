@@ -68,7 +68,7 @@ struct ListCertificatesCommand: AsyncParsableCommand {
 
     private func rows(of file: CertificateFile, _ ensemble: SecuredEnsemble) throws -> [Row] {
         let (authority, latest) = (ensemble[file.side], try file.certificate())
-        return try ([latest] + file.replacedCertificates().reversed()).withoutRepetitions.map {
+        return try ([latest] + file.replacedCertificates().reversed()).uniqued().map {
             certificate in
             let state =
                 if !authority.hasIssued(certificate) {

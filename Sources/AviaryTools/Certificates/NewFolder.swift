@@ -47,7 +47,7 @@ struct NewFolder {
         files.flatMap { file -> [String] in
             let parts = file.path.split(separator: "/").dropLast()
             return parts.indices.map { parts[...$0].joined(separator: "/") }
-        }.withoutRepetitions
+        }.uniqued()
     }
 
     private func isDataDir(_ folder: String) -> Bool {

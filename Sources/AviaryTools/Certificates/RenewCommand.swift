@@ -74,7 +74,7 @@ struct RenewCommand: AsyncParsableCommand {
 
             let known = try candidates.map { (file: $0, facts: try $0.certificate().facts) }
             let due = try known.filter { try isDue($0.file.certificate()) }
-            let revoked = due.map(\.file).filter { !$0.isActive }.map(\.holder).withoutRepetitions
+            let revoked = due.map(\.file).filter { !$0.isActive }.map(\.holder).uniqued()
             try ensemble.renew(due.map(\.file))
             if !revoked.isEmpty { try ensemble.updateConnectString(readmitted: revoked) }
             let paths = due.map(\.file.path)

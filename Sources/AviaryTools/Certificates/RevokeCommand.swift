@@ -67,7 +67,7 @@ struct RevokeCommand: AsyncParsableCommand {
                 revoked.contains(where: ensemble[$0].hasIssued)
             }
             let missing = try ensemble.servers().filter { !$0.isRevoked }
-                .flatMap { $0.missingRevocationSettings(sides) }.withoutRepetitions
+                .flatMap { $0.missingRevocationSettings(sides) }.uniqued()
             if json {
                 let list = revoked.map { ["subject": $0.facts.name, "serial": $0.serialNumber] }
                 return output.json(["revoked": list, "files": paths, "missingSettings": missing])
@@ -94,7 +94,7 @@ struct RevokeCommand: AsyncParsableCommand {
         let issued = found.filter { certificate in
             ensemble.authorities.contains { $0.hasIssued(certificate) }
         }
-        guard issued.isEmpty else { return issued.withoutRepetitions }
+        guard issued.isEmpty else { return issued.uniqued() }
         let subject = file ?? names.joined(separator: ", ")
         throw UsageError(
             replaced
@@ -107,7 +107,7 @@ struct RevokeCommand: AsyncParsableCommand {
     private func printLockedOut(
         _ files: [CertificateFile], _ ensemble: SecuredEnsemble, to output: Output
     ) {
-        for holder in files.map(\.holder).withoutRepetitions {
+        for holder in files.map(\.holder).uniqued() {
             output.line(
                 "\(holder) has no valid certificate now. To give it a new one, run: aviary certificates renew "
                     + "\(Words.forShell(ensemble.path)) \(holder.contains("/") ? holder : "./" + holder)"

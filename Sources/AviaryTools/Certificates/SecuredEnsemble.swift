@@ -210,7 +210,7 @@ struct SecuredEnsemble {
 
     /// All server folders, including revoked ones, in server id order.
     func servers() throws -> [ServerFolder] {
-        let folders = certificateFiles.map(\.holder).filter { !$0.contains("/") }.withoutRepetitions
+        let folders = certificateFiles.map(\.holder).filter { !$0.contains("/") }.uniqued()
         return try folders.map { try ServerFolder($0, of: self) }.sorted {
             $0.server.id < $1.server.id
         }
@@ -235,7 +235,7 @@ struct SecuredEnsemble {
                     || "./\($0.holder)" == name
             }
             if own.isEmpty {
-                let known = all.map(\.holder).withoutRepetitions.joined(separator: ", ")
+                let known = all.map(\.holder).uniqued().joined(separator: ", ")
                 throw UsageError("\(path) has no server or client \(name); it has \(known)")
             }
             if Set(own.map(\.holder)).count > 1 {
@@ -244,13 +244,13 @@ struct SecuredEnsemble {
             }
             found += own
         }
-        return found.withoutRepetitions
+        return found.uniqued()
     }
 
     /// Throws if a member's folder has only one of its two certificates. The server still uses the other, so a
     /// renewal or a revocation would be only half done.
     func checkNoneIsLost(beside files: [CertificateFile]) throws(UsageError) {
-        for holder in files.map(\.holder).withoutRepetitions
+        for holder in files.map(\.holder).uniqued()
         where Files.exists("\(path)/\(holder)/\(EnsembleCA.Side.members.trustFile)") {
             guard let lost = serverFiles(in: holder).first(where: { !$0.exists }) else { continue }
             throw UsageError(

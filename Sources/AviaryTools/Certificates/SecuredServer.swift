@@ -20,7 +20,7 @@ struct SecuredServer: Sendable, Hashable {
 
     /// The names that clients use for this server, including local clients.
     var clientNames: [String] {
-        (memberNames + ["localhost", "127.0.0.1", "::1"]).withoutRepetitions
+        (memberNames + ["localhost", "127.0.0.1", "::1"]).uniqued()
     }
 
     static let firstSecurePort = EncryptionConfiguration.usualSecurePort
@@ -78,7 +78,7 @@ struct ServerNames {
         var names: [[String]] = []
         for (index, part) in text.split(separator: ",").enumerated() {
             let words = part.split(separator: "=").map { String($0).trimmed }
-            if words.contains(where: { !Self.isHost($0) || SecuredEnsemble.isReserved($0) }) {
+            if words.contains(where: { !Self.fitsCertificate($0) || SecuredEnsemble.isReserved($0) }) {
                 // The text is not repeated, since it may have a password.
                 throw UsageError(
                     "server \(index + 1) of the list is not a host or an address; write --servers as in "
@@ -131,20 +131,15 @@ struct ServerNames {
     /// The host's addresses, except loopback ones.
     private static func addresses(of host: String) -> [String] {
         let found = HostAddresses.texts(of: host) ?? []
-        return found.filter { !HostAddresses.isLoopback($0) }.withoutRepetitions
+        return found.filter { !HostAddresses.isLoopback($0) }.uniqued()
     }
 
-    private static func isHost(_ text: String) -> Bool {
+    /// Whether the text is an address, or a name that a certificate and a folder can both have.
+    private static func fitsCertificate(_ text: String) -> Bool {
         if IPText.bytes(of: text) != nil { return true }
         let isPlain = text.allSatisfy {
             $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0))
         }
         return isPlain && text.first.map { $0 != "-" && $0 != "." } == true && text.count < 254
-    }
-}
-
-extension Array where Element: Equatable {
-    var withoutRepetitions: [Element] {
-        reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
     }
 }

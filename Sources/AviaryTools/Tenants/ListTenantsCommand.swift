@@ -63,10 +63,7 @@ struct ListTenantsCommand: AsyncParsableCommand {
         let ignoring = members.filter(\.ignoresNode)
         let blocked = Set(ignoring.isEmpty ? ([stored] + files).flatMap(\.blockedIdentities) : [])
 
-        var seen: Set<String> = []
-        let tenants = (stored.tenants + files.flatMap(\.tenantsOfFile)).filter {
-            seen.insert($0.name).inserted
-        }
+        let tenants = (stored.tenants + files.flatMap(\.tenantsOfFile)).uniqued(on: \.name)
 
         let counted = tenants.map { tenant in
             var use = TenantUse(

@@ -101,7 +101,7 @@ struct TenantCertificate {
             guard let file = file(in: current) else { return nil }
 
             let all = try file.replacedCertificates() + [file.certificate()]
-            let issued = all.filter(current[.clients].hasIssued).withoutRepetitions
+            let issued = all.filter(current[.clients].hasIssued).uniqued()
             guard !issued.isEmpty else {
                 throw UsageError("the CAs of \(current.path) have not issued \(file.path)")
             }

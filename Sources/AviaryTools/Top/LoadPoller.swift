@@ -30,15 +30,12 @@ struct LoadPoller: Sendable {
 
     func poll() async -> Answers {
         // A member that was named twice must not count twice.
-        var seen = Set<String>()
         let isComplete = survey.configuration != nil && unreached.isEmpty
         let known = survey.servers.filter {
             let isRelayed = $0.facts.listedAs.map(survey.onlyRelayed.contains) ?? false
             return !isRelayed && (!isComplete || $0.facts.id != nil || $0.facts.reach == .answers)
         }
-        let servers = known.filter {
-            seen.insert($0.facts.id.map { "\($0)" } ?? $0.facts.name).inserted
-        }
+        let servers = known.uniqued { $0.facts.id.map { "\($0)" } ?? $0.facts.name }
 
         async let relayed = pollRelay()
         let answers: Answers = await servers.concurrentMap { server in

@@ -140,13 +140,7 @@ package struct ProposalHistory: Sendable {
 
     /// The first run that has a proposal after `start`.
     private func firstIndex(after start: Zxid) -> Int {
-        var low = 0
-        var high = runs.count
-        while low < high {
-            let middle = (low + high) / 2
-            if runs[middle].run.last <= start { low = middle + 1 } else { high = middle }
-        }
-        return low
+        runs.partitioningIndex { $0.run.last > start }
     }
 }
 

@@ -16,7 +16,7 @@ package enum HostText {
     }
 
     /// Whether the text can be a host's name or address, and so has no login, port or options.
-    package static func isHost(_ text: String) -> Bool {
+    package static func isBareHost(_ text: String) -> Bool {
         let isName = !text.unicodeScalars.contains {
             $0.value <= 0x20 || "[]:@/?=%".unicodeScalars.contains($0)
         }

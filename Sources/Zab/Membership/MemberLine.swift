@@ -120,7 +120,7 @@ package enum MemberLine {
     private static func host(of text: String) throws(ParseError) -> (String, rest: [Substring]) {
         guard text.first == "[" else {
             let parts = text.split(separator: ":", omittingEmptySubsequences: false)
-            guard HostText.isHost(String(parts[0])) else {
+            guard HostText.isBareHost(String(parts[0])) else {
                 throw ParseError(
                     reason: "has no valid host; write the name "
                         + "or address of a machine, as in zoo1.example.com:2888:3888")
