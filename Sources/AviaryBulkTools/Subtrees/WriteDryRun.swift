@@ -1,11 +1,10 @@
 import AviaryClient
+import AviaryCommandLine
 import AviaryText
 
 /// Checks whether the servers would accept a set of writes, before any of them is made.
 ///
-/// Rather than duplicating the servers' rules, it sends one write of each kind, in a form that
-/// passes all other checks and is then certain to fail. That leaves a failed transaction in the
-/// log, and changes no node.
+/// It sends one write of each kind as a `Trial`, which leaves a failed transaction in the log.
 struct WriteDryRun: Sendable {
     /// The attributes that decide whether a node may be created, apart from its parent and size.
     struct Attributes: Hashable, Sendable {
@@ -47,7 +46,7 @@ struct WriteDryRun: Sendable {
     }
 
     /// A write that stands for its kind.
-    private struct Trial {
+    private struct Sample {
         let path: Path
         /// The new node's attributes; nil for a step that advances a sequence counter.
         let attributes: Attributes?
@@ -55,8 +54,6 @@ struct WriteDryRun: Sendable {
     }
 
     private static let childName = "aviary-rehearsal"
-    /// A version that no node has in practice. It must not be -1, which matches any version.
-    private static let wrongVersion = Int32.min / 2
 
     /// Of consecutive siblings with the same attributes, only the first.
     private var creations: [(path: Path, attributes: Attributes)] = []
@@ -109,11 +106,11 @@ struct WriteDryRun: Sendable {
         let (oldACLs, newACLs) = try await checkOverwrites(zk)
 
         var seen: Set<Kind> = []
-        var trials: [Trial] = []
+        var trials: [Sample] = []
         func add(_ path: Path, _ attributes: Attributes?, at place: Place) {
             let base = place.standIn == nil || place.isChanging ? place.base : nil
             if seen.insert(.child(attributes, base: base, standIn: place.standIn)).inserted {
-                trials.append(Trial(path: path, attributes: attributes, place: place))
+                trials.append(Sample(path: path, attributes: attributes, place: place))
             }
         }
         for (path, attributes) in creations {
@@ -160,7 +157,7 @@ struct WriteDryRun: Sendable {
             isChanging: newACLs[base] != nil)
     }
 
-    private func tryWrites(_ trials: [Trial], _ zk: ZooKeeper) async throws {
+    private func tryWrites(_ trials: [Sample], _ zk: ZooKeeper) async throws {
         try await Self.rehearse(
             trials, zk, operations: operations(of:),
             failed: { trial, error in
@@ -173,7 +170,7 @@ struct WriteDryRun: Sendable {
             })
     }
 
-    private func operations(of trial: Trial) -> Multi {
+    private func operations(of trial: Sample) -> Multi {
         // Nothing exists in a new chroot, so the first node is the chroot itself.
         var child = created[.root] == nil ? trial.place.base / Self.childName : .root
         var multi = Multi()
@@ -247,7 +244,7 @@ struct WriteDryRun: Sendable {
         try await zk.forEach(
             trials, byteCount: { Self.byteCount(of: $0.acl ?? []) },
             request: { trial in
-                trial.acl.map { Request.setACL(trial.path, $0, version: Self.wrongVersion) }
+                trial.acl.map { Request.setACL(trial.path, $0, version: Trial.wrongVersion) }
             },
             receive: { trial, outcome in
                 guard case .failure(let error) = outcome, error.refusal != .badVersion else {
@@ -258,25 +255,17 @@ struct WriteDryRun: Sendable {
         return (old, new)
     }
 
-    /// Sends each item's operations, followed by two checks that cannot both succeed.
-    ///
-    /// - Parameter failed: is called unless only the checks have failed.
+    /// Tries each item's operations, and calls `failed` for those that would fail.
     private static func rehearse<Item>(
         _ items: [Item], _ zk: ZooKeeper, operations: (Item) -> Multi,
         failed: (Item, ClientError) throws -> Void
     ) async throws {
         let trials = items.map { (item: $0, multi: operations($0)) }
         try await zk.forEach(
-            trials,
-            request: { trial -> Request<MultiResults>? in
-                var multi = trial.multi
-                multi.check(.root, version: 0)
-                multi.check(.root, version: 1)
-                return .multi(multi)
-            },
+            trials, request: { Trial.request($0.multi) },
             receive: { trial, outcome in
                 guard case .failure(let error) = outcome else { return }
-                if error.failedOperation ?? 0 < trial.multi.count { try failed(trial.item, error) }
+                if !Trial.hasPassed(trial.multi, failingWith: error) { try failed(trial.item, error) }
             })
     }
 

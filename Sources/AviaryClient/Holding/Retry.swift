@@ -12,12 +12,22 @@ package struct Retry {
         case cleanup
     }
 
-    private static let firstBackoffMicroseconds: Int64 = 4000
-    private static let maximumBackoffMicroseconds: Int64 = 500_000
+    /// Exponential backoff with full jitter.
+    private struct Backoff {
+        private var maximumMicroseconds: Int64 = 4000
+
+        mutating func next() -> Duration {
+            defer { maximumMicroseconds = min(2 * maximumMicroseconds, 500_000) }
+            return .microseconds(Int64.random(in: 0...maximumMicroseconds))
+        }
+    }
+
+    /// How long a command repeats one of its steps.
+    package static let commandLimit = Duration.seconds(30)
 
     private let zk: ZooKeeper
     private let scope: Scope
-    private var backoffMicroseconds = firstBackoffMicroseconds
+    private var backoff = Backoff()
 
     package init(_ zk: ZooKeeper, _ scope: Scope = .request) {
         self.zk = zk
@@ -40,10 +50,21 @@ package struct Retry {
         }
     }
 
-    /// Exponential backoff with full jitter.
-    package mutating func backOff() async {
-        await zk.driver.pause(.microseconds(Int64.random(in: 0...backoffMicroseconds)))
-        backoffMicroseconds = min(2 * backoffMicroseconds, Self.maximumBackoffMicroseconds)
+    package mutating func backOff() async { await zk.driver.pause(backoff.next()) }
+
+    /// Repeats a command's step, which may span several sessions, for at most `commandLimit`.
+    package static func repeating<Result>(
+        while isTransient: (any Error) -> Bool, _ body: () async throws -> Result
+    ) async throws -> Result {
+        let deadline = ContinuousClock.now + commandLimit
+        var backoff = Backoff()
+        while true {
+            do {
+                return try await body()
+            } catch  where isTransient(error) && ContinuousClock.now < deadline {
+                try await Task.sleep(for: backoff.next())
+            }
+        }
     }
 
     package func isTransient(_ error: ClientError) -> Bool {

@@ -21,7 +21,6 @@ struct EnsembleClient: Sendable {
     }
 
     static let pollInterval = Duration.milliseconds(200)
-    private static let retryLimit = Duration.seconds(30)
 
     init(_ connection: AuthenticatedServers, arguments: [String] = []) throws {
         probe = try ServerProbe(connection, arguments: arguments)
@@ -43,7 +42,7 @@ struct EnsembleClient: Sendable {
         members: EnsembleConfiguration, journal: EnsembleJournal?, removed: RemovedMembers
     ) {
         try await options.withSession { zk in
-            try await Self.retrying {
+            try await Retry.repeating(while: Self.isTransient) {
                 (
                     try await Self.committed(zk), try await EnsembleJournal.read(zk),
                     try await RemovedMembers.read(zk)
@@ -60,16 +59,14 @@ struct EnsembleClient: Sendable {
         await EnsembleSurvey(probe, members: members).addingWaitReasons(probe).view(of: members)
     }
 
-    /// Checks that the servers allow reconfiguration and that this client is authorized. The
-    /// requests carry a wrong version, so they fail after passing those checks.
+    /// Checks that the servers allow reconfiguration and that this client is authorized.
     func checkPermission(_ members: EnsembleConfiguration, toReconfigure: Bool) async throws {
         try await withSession { zk in
-            try await Self.expectingBadVersion(zk) { () throws(ClientError) in
-                guard toReconfigure else { return }
-                try await zk.reconfig(members: members.lines, version: .max)
-            }
-            try await Self.expectingBadVersion(zk) { () throws(ClientError) in
-                try await zk.setData("/zookeeper/config", members.text.bytes, version: .max)
+            do throws(ClientError) {
+                if toReconfigure { try await Self.tryReconfiguration(to: members, zk) }
+                try await Trial.run(on: zk, setting: ReservedPath.config)
+            } catch {
+                throw await Self.explained(error, zk)
             }
         }
     }
@@ -80,7 +77,7 @@ struct EnsembleClient: Sendable {
     /// - Returns: `next` with its version.
     func change(
         from previous: EnsembleConfiguration, to next: EnsembleConfiguration,
-        quorumLimit: Duration = retryLimit
+        quorumLimit: Duration = Retry.commandLimit
     ) async throws -> EnsembleConfiguration {
         let deadline = ContinuousClock.now + quorumLimit
         return try await withSession { zk in
@@ -106,7 +103,7 @@ struct EnsembleClient: Sendable {
     func withSession<Result: Sendable>(
         _ body: (ZooKeeper) async throws -> Result
     ) async throws -> Result {
-        try await Self.retrying { try await currentOptions().withSession(body) }
+        try await Retry.repeating(while: Self.isTransient) { try await currentOptions().withSession(body) }
     }
 
     /// Prefers the servers that the operator named. The others may reject the superuser's login,
@@ -133,17 +130,6 @@ struct EnsembleClient: Sendable {
         "this is a standalone server; to grow it, add a server line for itself and "
         + "standaloneEnabled=false to its zoo.cfg, and restart it"
 
-    private static func retrying<Result>(_ body: () async throws -> Result) async throws -> Result {
-        let deadline = ContinuousClock.now + retryLimit
-        while true {
-            do {
-                return try await body()
-            } catch  where isTransient(error) && ContinuousClock.now < deadline {
-                try await Task.sleep(for: pollInterval)
-            }
-        }
-    }
-
     private static func isTransient(_ error: any Error) -> Bool {
         guard let error = error as? ClientError else {
             return !(error is Failure || error is Overtaken || error is EnsembleRefusal)
@@ -153,26 +139,29 @@ struct EnsembleClient: Sendable {
             || [.newConfigNoQuorum, .reconfigInProgress, .badVersion].contains(error.refusal)
     }
 
-    private static func expectingBadVersion(
-        _ zk: ZooKeeper, _ request: () async throws(ClientError) -> Void
-    ) async throws {
+    private static func tryReconfiguration(to members: EnsembleConfiguration, _ zk: ZooKeeper)
+        async throws(ClientError)
+    {
         do {
-            try await request()
+            try await zk.reconfig(members: members.lines, version: Int64(Trial.wrongVersion))
         } catch {
-            switch error.refusal {
-            case .badVersion: return
-            case .reconfigDisabled:
-                throw Failure(
-                    description: "reconfiguration is disabled; add reconfigEnabled=true to every "
-                        + "zoo.cfg, and restart the members one at a time")
-            case .noAuth:
-                let own = ((try? await zk.whoAmI()) ?? []).map(\.redactedText)
-                throw Failure(
-                    description: "only the administrators may change members, and the server sees "
-                        + "\(own.joined(separator: " and ")). Check the login, use a superuser's, or "
-                        + "add this one to administrators in every zoo.cfg")
-            default: throw error
-            }
+            guard error.refusal == .badVersion else { throw error }
+        }
+    }
+
+    private static func explained(_ error: ClientError, _ zk: ZooKeeper) async -> any Error {
+        switch error.refusal {
+        case .reconfigDisabled:
+            return Failure(
+                description: "reconfiguration is disabled; add reconfigEnabled=true to every "
+                    + "zoo.cfg, and restart the members one at a time")
+        case .noAuth:
+            let own = ((try? await zk.whoAmI()) ?? []).map(\.redactedText)
+            return Failure(
+                description: "only the administrators may change members, and the server sees "
+                    + "\(own.joined(separator: " and ")). Check the login, use a superuser's, or "
+                    + "add this one to administrators in every zoo.cfg")
+        default: return error
         }
     }
 }

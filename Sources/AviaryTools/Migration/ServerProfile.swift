@@ -163,16 +163,15 @@ struct ServerProfile {
         }
     }
 
-    /// The write fails in any case, and its error shows whether the ACL was checked.
     private static func rights(_ zk: ZooKeeper) async throws(ClientError) -> String {
         do {
-            _ = try await zk.submit(.setData("/zookeeper/config", [], version: .max)).value
+            try await Trial.run(on: zk, setting: "/zookeeper/config")
+            return "admitted, may write /zookeeper/config"
         } catch {
             if error.refusal == .noAuth { return "admitted, subject to ACLs" }
-            if error.refusal == .badVersion { return "admitted, may write /zookeeper/config" }
             if error.refusal != .noNode, error.refusal != .badArguments { throw error }
+            return "admitted"
         }
-        return "admitted"
     }
 
     private static func users(of security: SecurityConfiguration) -> [SASLCredential] {

@@ -30,7 +30,6 @@ struct EnsembleSettingsEditor: Sendable {
     /// Every member, as it answered when the command began.
     var members: [SettingsMember] { survey.members }
 
-    private static let retryLimit = Duration.seconds(30)
     private static let pollInterval = Duration.milliseconds(50)
     /// Longer than a member that has lost its leader goes on serving.
     private static let lagLimit = Duration.seconds(15)
@@ -74,21 +73,20 @@ struct EnsembleSettingsEditor: Sendable {
         try await retrying { try await stored().settings }
     }
 
-    /// Asks the leader with a write that fails after the check of the caller, and so changes nothing.
+    /// Asks the leader whether the caller may change the settings, and changes nothing.
     func checkPermission() async throws {
         try await retrying {
             do throws(ClientError) {
+                var write = Multi()
                 if try await stored().stat != nil {
-                    try await zk.setData(EnsembleSettings.path, [], version: .max)
+                    write.setData(EnsembleSettings.path, [])
                 } else {
-                    var trial = Multi()
-                    _ = trial.create(EnsembleSettings.path, [], acl: EnsembleSettings.acl)
-                    trial.check(EnsembleSettings.path, version: .max)
-                    _ = try await zk.multi(trial)
+                    write.create(EnsembleSettings.path, [], acl: EnsembleSettings.acl)
                 }
+                try await Trial.run(on: zk, write)
             } catch {
                 if error.refusal == .noAuth { throw await notAnAdministrator() }
-                if !Self.isConflict(error) { throw error }
+                throw error
             }
         }
     }
@@ -115,17 +113,15 @@ struct EnsembleSettingsEditor: Sendable {
     /// Whether the leader would count these identities' connections for their tenants.
     ///
     /// Tenants are matched like ACLs, which ignore SASL users without their provider, although those can
-    /// log in. So this offers the leader such an ACL, in a transaction that always fails.
+    /// log in. So this offers the leader such an ACL, as a trial.
     func recognizes(_ identities: [Identity]) async throws -> Bool {
         guard let user = identities.first(where: { $0.scheme == "sasl" }) else { return true }
 
-        var trial = Multi()
-        _ = trial.create(
-            ReservedPath.zookeeper / "trial", [], acl: [ACL(.all, user.scheme, user.id)])
-        trial.check(ReservedPath.config, version: .max)
+        var write = Multi()
+        write.create(ReservedPath.zookeeper / "trial", [], acl: [ACL(.all, user.scheme, user.id)])
         return try await retrying {
             do throws(ClientError) {
-                _ = try await zk.multi(trial)
+                try await Trial.run(on: zk, write)
                 return true
             } catch {
                 guard error.failedOperation != nil else { throw error }
@@ -290,23 +286,14 @@ struct EnsembleSettingsEditor: Sendable {
                 + "sees \(own.map(\.redactedText).joined(separator: " and ")). \(advice)")
     }
 
-    /// Whether another client has written the node since it was read.
-    private static func isConflict(_ error: ClientError) -> Bool {
-        [.badVersion, .nodeExists, .noNode].contains(error.refusal)
-    }
-
+    /// Repeats `body` through an election, and after another client has written the node since it was read.
     private func retrying<Result>(_ body: () async throws -> Result) async throws -> Result {
-        let deadline = ContinuousClock.now + Self.retryLimit
-        while true {
-            do {
-                return try await body()
-            } catch let error as ClientError {
-                let isTransient =
-                    Self.isConflict(error) || [.connectionLost, .timedOut].contains(error.code)
-                guard isTransient, ContinuousClock.now < deadline else { throw error }
-                try await Task.sleep(for: Self.pollInterval * Double.random(in: 0...1))
-            }
+        func isTransient(_ error: any Error) -> Bool {
+            guard let error = error as? ClientError else { return false }
+            return [.badVersion, .nodeExists, .noNode].contains(error.refusal)
+                || Retry(zk, .background).isTransient(error)
         }
+        return try await Retry.repeating(while: isTransient, body)
     }
 }
 

@@ -1,5 +1,5 @@
 import AviaryClient
-import AviaryCore
+import AviaryCommandLine
 
 /// A transaction that is planned from the current tree, so that repeating it is safe.
 struct TreeChange {
@@ -14,16 +14,8 @@ struct TreeChange {
     /// Lets the leader check the caller's rights, and changes nothing.
     func rehearse() async throws {
         try await repeating {
-            var writes = try await planned()
-            if writes.isEmpty { return }
-
-            // This last part always fails, so it undoes the others once they have passed.
-            writes.check(ReservedPath.config, version: .max)
-            do throws(ClientError) {
-                _ = try await zk.multi(writes)
-            } catch {
-                guard error.failedOperation == writes.count - 1 else { throw error }
-            }
+            let writes = try await planned()
+            if !writes.isEmpty { try await Trial.run(on: zk, writes) }
         }
     }
 
