@@ -158,9 +158,9 @@ struct DataDirectory: ~Copyable {
             // The `initialize` file is valid for one start only.
             if !recovery.isUninitialized { try? Files.remove(configuration.initializeFile) }
             member = MemberFiles(
-                startup.state, epochFiles: try PosixFiles(directory: dataPath),
-                membershipFiles: Self.membershipFiles(configuration, &notes),
-                logDirectory: logFiles.directory)
+                state: startup.state, directory: try PosixFiles(directory: dataPath),
+                mirror: Self.membershipFiles(configuration, &notes),
+                catchUp: CatchUpReader(logDirectory: logFiles.directory))
         }
         membership = startup?.membership
         self.supporters = supporters

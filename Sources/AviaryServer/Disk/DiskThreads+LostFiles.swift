@@ -117,7 +117,8 @@ extension DiskThreads {
     private func putBack(_ lost: [StateFile], from copies: inout StateCopies) throws(StorageError) {
         if !lost.isEmpty {
             try member.withLock { member throws(StorageError) in
-                try member?.closeLineage()
+                // The next note of the commit point must open the new file.
+                try member?.directory.close(LineageFile.name)
                 try copies.putBack(lost)
             }
             // The copy of a standalone server's record may be outdated.

@@ -38,27 +38,38 @@ extension DiskThreads {
         }
     }
 
+    /// Does nothing on a standalone server.
+    func withMember(_ body: (inout MemberFiles) throws(StorageError) -> Void) throws(StorageError) {
+        try member.withLock { member throws(StorageError) in
+            try member?.modify(body)
+        }
+    }
+
     private func attempt(_ order: StepEffects.Disk, _ driver: ServerDriver) throws(StorageError) {
         switch order {
         case .saveEpochs(let accepted, let current):
-            try member.withLock { member throws(StorageError) in
-                try member?.saveEpochs(accepted: accepted, current: current)
+            try withMember { member throws(StorageError) in
+                try EpochFiles.save(accepted: accepted, current: current, in: &member.directory)
             }
             driver.done(.epochsSaved)
         case .quarantine: try quarantine()
         case .finishRecovery:
-            try member.withLock { member throws(StorageError) in try member?.finishRecovery() }
+            try withMember { member throws(StorageError) in
+                try member.state.finishRecovery(in: &member.directory)
+            }
         case .noteEnsembleExists:
-            try member.withLock { member throws(StorageError) in
-                try member?.noteEnsembleExists()
+            try withMember { member throws(StorageError) in
+                try RecoveringFile.noteEnsembleExists(in: &member.directory)
             }
         case .saveSummary(let summary):
             pendingNote.withLock { $0 = nil }
-            try member.withLock { member throws(StorageError) in try member?.save(summary) }
+            try withMember { member throws(StorageError) in
+                try member.state.save(summary, in: &member.directory)
+            }
         case .saveMembership(let membership): try save(membership, driver)
         case .saveLeaderVoters(let list):
-            try member.withLock { member throws(StorageError) in
-                try member?.save(leaderVoters: list)
+            try withMember { member throws(StorageError) in
+                try member.state.save(leaderVoters: list, in: &member.directory)
             }
         case .truncate(let zxid, let reloadsTree):
             try truncate(after: zxid)
@@ -85,12 +96,12 @@ extension DiskThreads {
     private func save(_ membership: Membership, _ driver: ServerDriver) throws(StorageError) {
         // A serving member may still be needed to commit its own removal.
         let hasServed = driver.enter { core, _, _ in core.commitPoint != nil }
-        try member.withLock { member throws(StorageError) in
-            try member?.save(membership)
-            if !hasServed || membership.proposed == nil { try member?.checkSameEnsemble() }
+        try withMember { member throws(StorageError) in
+            try member.state.save(membership, in: &member.directory)
+            if !hasServed || membership.proposed == nil { try member.state.checkSameEnsemble() }
         }
         do throws(StorageError) {
-            try member.withLock { member throws(StorageError) in try member?.mirror(membership) }
+            try withMember { member throws(StorageError) in try member.mirror?.save(membership) }
         } catch {
             logger.notice(
                 "zoo.cfg was not updated; the members are stored with the data",
@@ -106,9 +117,9 @@ extension DiskThreads {
             let start = Clock.now.monotonicMilliseconds
             self.dataDirHealth.withLock { $0.busySince = start }
             do throws(StorageError) {
-                try self.member.withLock { member throws(StorageError) in
+                try self.withMember { member throws(StorageError) in
                     if let zxid = self.pendingNote.withLock({ $0.take() }) {
-                        try member?.note(committed: zxid)
+                        try LineageFile.note(committed: zxid, in: &member.directory)
                     }
                 }
                 self.dataDirHealth.withLock { _ = $0.succeeded() }
@@ -128,8 +139,8 @@ extension DiskThreads {
             guard case .active = state else { return }
             let supporters = driver.enter { core, _, _ in core.storedSupporters }
             do throws(StorageError) {
-                try self.member.withLock { member throws(StorageError) in
-                    try member?.save(supporters: supporters)
+                try self.withMember { member throws(StorageError) in
+                    try ServerListFile.supporters.save(supporters, in: &member.directory)
                 }
             } catch {
                 self.logger.warning(
@@ -143,8 +154,9 @@ extension DiskThreads {
     /// is detectable.
     func recordAtStop(_ committed: Zxid) {
         do throws(StorageError) {
-            try member.withLock { member throws(StorageError) in
-                try member?.note(committed: committed, isDurable: true)
+            try withMember { member throws(StorageError) in
+                try LineageFile.note(committed: committed, in: &member.directory)
+                try member.directory.sync(LineageFile.name)
             }
         } catch {
             logger.warning("cannot record the last committed zxid", metadata: ["error": "\(error)"])
@@ -153,7 +165,8 @@ extension DiskThreads {
 
     private func quarantine() throws(StorageError) {
         let replaced = try snapshots.withLock { store throws(StorageError) in
-            try member.withLock { member throws(StorageError) in try member?.quarantine(in: &store)
+            try member.withLock { member throws(StorageError) in 
+                try member?.state.quarantine(in: &store)
             }
         }
         guard let replaced else { return }
@@ -174,7 +187,7 @@ extension DiskThreads {
     private func recoverTree() throws(StorageError) -> TreeBox {
         try snapshots.withLock { store throws(StorageError) in
             try member.withLock { member throws(StorageError) in
-                guard let tree = try member?.recoverTree(from: &store) else {
+                guard let tree = try member?.state.recoverTree(from: &store) else {
                     preconditionFailure("a standalone server has no leader")
                 }
                 return TreeBox(tree)
@@ -219,9 +232,9 @@ extension DiskThreads {
     ) {
         historyThread.submit { state in
             guard case .active = state else { return }
-            let files = self.member.withLock { $0?.history }
+            let reader = self.member.withLock { $0?.catchUp }
             do throws(StorageError) {
-                answer(try files?.read(range, at: cursor, limitBytes: limitBytes) ?? .finished(nil))
+                answer(try reader?.read(range, at: cursor, limitBytes: limitBytes) ?? .finished(nil))
             } catch {
                 self.logger.error(
                     "cannot read the log for a learner; sending a snapshot instead",

@@ -174,8 +174,8 @@ final class DiskThreads: Sendable {
             driver.persisted(last)
         case .enterEpoch(let zxid):
             return persist(driver, changesState: true) { log throws(StorageError) in
-                try member.withLock { member throws(StorageError) in
-                    try member?.enterEpoch(of: zxid, &log)
+                try withMember { member throws(StorageError) in
+                    try log.enterEpoch(of: zxid, announcingIn: &member.directory)
                 }
             }
         case .perform(.rollLog):
@@ -250,7 +250,7 @@ final class DiskThreads: Sendable {
     /// - Returns: false if nothing can be deleted, if damaged files await their repair, or if a snapshot
     ///   is being written, since waiting for it would take too long.
     private func makeRoom(for need: Purger.Store.Need) -> Bool {
-        if member.withLock({ $0?.isDamaged }) == true { return false }
+        if member.withLock({ $0?.state.repair != nil }) { return false }
         return snapshots.withLockIfAvailable { purger.makeRoom(in: &$0, for: need) } == true
     }
 

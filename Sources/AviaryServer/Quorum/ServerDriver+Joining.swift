@@ -32,7 +32,7 @@ extension ServerDriver {
                     settings, tls: tls, sasl: sasl, on: loop, logger: self.logger,
                     readLog: { range, cursor, answer in
                         let limit = self.state.withLock {
-                            HistoryFiles.limit(
+                            CatchUpReader.limit(
                                 for: $0.core.tree, snapshotSizeFactor: factor,
                                 retainsHistory: configuration.retention.isEnabled)
                         }

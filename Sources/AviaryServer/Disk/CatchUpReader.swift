@@ -15,7 +15,7 @@ struct CatchUpCursor: Sendable {
 }
 
 /// Reads a learner's missing history from the log, concurrently with the threads that write it.
-struct HistoryFiles: Sendable {
+struct CatchUpReader: Sendable {
     let logDirectory: String
 
     /// Takes one step towards the next batch. There is no first batch if the whole range exceeds
