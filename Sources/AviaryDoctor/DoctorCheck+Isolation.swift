@@ -14,7 +14,7 @@ extension DoctorCheck {
 
     private static let sessionSecrets = DoctorCheck("session-secrets", comparesMembers: true) {
         facts in
-        let members = facts.members.compactMap(MemberPasswords.init)
+        let members = facts.members.compactMap(SessionSecrets.init)
         if members.isEmpty { return .lacking("conf") }
 
         let (majority, minority) = members.separatingMinority()
@@ -23,7 +23,7 @@ extension DoctorCheck {
             [unfinishedStep(of: members) ?? finishedStep(of: members)].compactMap(\.self))
     }
 
-    private static func misfit(_ odd: MemberPasswords, among majority: [MemberPasswords]) -> Found?
+    private static func misfit(_ odd: SessionSecrets, among majority: [SessionSecrets]) -> Found?
     {
         if let other = majority.first(where: { !odd.exchangesSessions(with: $0) }) {
             return (
@@ -43,7 +43,7 @@ extension DoctorCheck {
     }
 
     /// The keys with which a member still accepts its own clients' passwords, and issues those of the rest.
-    private static func bridge(from odd: MemberPasswords, to other: MemberPasswords) -> String {
+    private static func bridge(from odd: SessionSecrets, to other: SessionSecrets) -> String {
         if other.issuedSecret == nil { return "its own secret and sessionSecret.step=accept" }
 
         let secret = "the sessionSecret.file of \(other.name)"
@@ -56,7 +56,7 @@ extension DoctorCheck {
 
     /// Healthy by itself, but the operator must not take the next step yet. A repaired member looks the
     /// same as the first member of a step, so the advice must not say which keys are right.
-    private static func unfinishedStep(of members: [MemberPasswords]) -> Found? {
+    private static func unfinishedStep(of members: [SessionSecrets]) -> Found? {
         if Set(members.map(\.keys)).count == 1 { return nil }
         let list = members.map { "\($0.name) has \($0.keys)" }.joined(separator: "; ")
         return (
@@ -66,7 +66,7 @@ extension DoctorCheck {
     }
 
     /// Confirms each step after which another is due.
-    private static func finishedStep(of members: [MemberPasswords]) -> Found? {
+    private static func finishedStep(of members: [SessionSecrets]) -> Found? {
         guard let member = members.first, let step = member.step else { return nil }
         let isFinal = step == .require && !member.hasOtherSecret
         if isFinal { return nil }

@@ -10,11 +10,11 @@ extension MemberFacts {
     /// - Returns: how this server differs, as a phrase to follow its name. Nil if it fits, or if its `conf`
     ///   or that of all members is unknown.
     package func isolationDifference(from members: [MemberFacts]) -> String? {
-        guard let own = MemberPasswords(self) else { return nil }
+        guard let own = SessionSecrets(self) else { return nil }
         let known = members.caughtUp.filter { $0.now.settings != nil }
         let joined = caughtUp(with: members)
 
-        let majority = known.compactMap(MemberPasswords.init).separatingMinority().majority
+        let majority = known.compactMap(SessionSecrets.init).separatingMinority().majority
         if let other = majority.first(where: { !own.fits($0) }) {
             return
                 "has other sessionSecret keys than the members (\(own.keys), while \(other.name) "

@@ -285,7 +285,7 @@ struct ConsoleAPI: Sendable {
                             ("paths", .array(paths.prefix(100).map { .string("\($0)") })),
                         ])
                     })
-            ), ("tenants", TenantReport(monitor: monitor).json),
+            ), ("tenants", TenantUsageReport(monitor: monitor).json),
         ])
     }
 

@@ -3,7 +3,7 @@ import AviaryText
 import AviaryWire
 
 /// The session passwords that a member issues and accepts, as its `conf` shows them.
-struct MemberPasswords {
+struct SessionSecrets {
     let name: String
     /// Nil without a secret, as for Apache's servers.
     let step: SessionPasswords.Step?
@@ -29,22 +29,22 @@ struct MemberPasswords {
     var issuedSecret: String? { step == .accept ? nil : secrets.first }
 
     /// Whether sessions can move between the two, in both directions.
-    func exchangesSessions(with other: MemberPasswords) -> Bool {
+    func exchangesSessions(with other: SessionSecrets) -> Bool {
         accepts(passwordsOf: other) && other.accepts(passwordsOf: self)
     }
 
     /// Whether sessions can move between the two, and still can after the next step.
-    func fits(_ other: MemberPasswords) -> Bool {
+    func fits(_ other: SessionSecrets) -> Bool {
         exchangesSessions(with: other) && sharesSecrets(with: other)
     }
 
-    private func accepts(passwordsOf other: MemberPasswords) -> Bool {
+    private func accepts(passwordsOf other: SessionSecrets) -> Bool {
         other.issuedSecret.map { secrets.contains($0) } ?? (step != .require)
     }
 
     /// During a replacement, one member may have a second secret that the other lacks. But each has
     /// the other's main secret, and there are never three.
-    private func sharesSecrets(with other: MemberPasswords) -> Bool {
+    private func sharesSecrets(with other: SessionSecrets) -> Bool {
         if step == nil || other.step == nil { return true }
         return secrets.prefix(1).allSatisfy(other.secrets.contains)
             && other.secrets.prefix(1).allSatisfy(secrets.contains)
@@ -52,7 +52,7 @@ struct MemberPasswords {
     }
 }
 
-extension [MemberPasswords] {
+extension [SessionSecrets] {
     /// Takes out the member that fits the fewest others, until the rest fit each other. Of two that
     /// are equally odd, the later one goes.
     func separatingMinority() -> (majority: Self, minority: Self) {

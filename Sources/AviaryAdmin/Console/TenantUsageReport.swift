@@ -2,7 +2,7 @@ import AviaryCore
 import AviaryServer
 
 /// Each tenant's use and limits, for the console's Sessions page. An unknown use and a missing limit are null.
-struct TenantReport {
+struct TenantUsageReport {
     let monitor: Monitor
 
     var json: AdminJSON { .array(monitor.read { $0.tenantUsage }.map(row)) }
