@@ -94,7 +94,7 @@ struct AcceptLossCommand: AsyncParsableCommand {
             "run this on a voter with intact data, or see aviary data recover-quorum --help"
         let files = ServerFiles(try PosixFiles(reading: directories.snapshots()))
         let logs = ServerFiles(try PosixFiles(reading: directories.logs()))
-        var start = StartupDryRun(directories)
+        var start = StartupDryRun(directories.configuration)
         do throws(StorageError) {
             _ = try start.run(files, logs)
         } catch {

@@ -69,7 +69,7 @@ struct VerifyDataCommand: ParsableCommand {
             let files = try Place.open(try directories.snapshots(), progress)
             let logs = try Place.open(try directories.logs(), progress)
             ranges = try BackupRanges(directories, progress)
-            var start = StartupDryRun(directories)
+            var start = StartupDryRun(directories.configuration)
             let tree = try dryRunStartup(&start, files, logs)
             try directories.requireLog()
             try directories.requireNewestLog()

@@ -49,7 +49,7 @@ struct QuorumRecovery: ~Copyable {
         let lock = try DirectoryLock(PosixFiles(reading: directories.snapshots()))
         let files = ServerFiles(try PosixFiles(reading: directories.snapshots()))
         let logs = ServerFiles(try PosixFiles(reading: directories.logs()))
-        var start = StartupDryRun(directories)
+        var start = StartupDryRun(directories.configuration)
         let flaw = try Self.flaw(in: directories, &start, files, logs)
         guard let startup = start.member else { preconditionFailure("a member was rehearsed") }
         let membership = startup.membership

@@ -123,7 +123,7 @@ struct RepairCommand: ParsableCommand {
         _ logs: borrowing ServerFiles
     ) throws(StorageError) -> StorageError? {
         try directories.configuration?.checkForBackup()
-        var start = StartupDryRun(directories)
+        var start = StartupDryRun(directories.configuration)
         do throws(StorageError) {
             _ = try start.run(files, logs)
             return nil

@@ -33,12 +33,12 @@ struct RestorePoint: ParsableArguments {
     /// Builds the tree as of this point. If the subtree is missing there, or partly deleted, the
     /// error or a warning gives the command for the point before its deletion.
     func prepare(
-        _ restoration: inout Restoration, snapshots: borrowing ServerFiles,
+        _ restoration: inout Restoration, from source: RestoreSource, snapshots: borrowing ServerFiles,
         logs: borrowing ServerFiles, advice: UndoAdvice?
     ) throws(StorageError) -> DataTree {
         let tree: DataTree
         do throws(StorageError) {
-            tree = try restoration.prepare(snapshots: snapshots, logs: logs)
+            tree = try source.read(with: &restoration, snapshots, logs)
         } catch {
             guard let advice, let point = restoration.pointWithoutSubtree else { throw error }
             let explanation = advice.forMissingSubtree(at: point)

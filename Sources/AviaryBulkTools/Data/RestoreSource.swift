@@ -1,4 +1,6 @@
 import AviaryCommandLine
+import AviaryConfiguration
+import AviaryCore
 import AviaryStorage
 import AviarySystem
 import AviaryText
@@ -8,6 +10,7 @@ import AviaryWire
 struct RestoreSource {
     private typealias Candidate = (history: SourceHistory, zxids: [Zxid], times: RestorableTimes)
 
+    private let directories: ServerDirectories
     /// Newest first.
     private let histories: [SourceHistory]
     private(set) var history: SourceHistory
@@ -19,12 +22,13 @@ struct RestoreSource {
     /// Writes its warnings to standard error.
     ///
     /// - Throws: `missing` if no history has the time, or two disagree about it or about the zxid; also
-    ///   if the source has no data, or if its latest state is the target, and is incomplete or ambiguous.
+    ///   if the source has no data, or if its latest state is the target, and is ambiguous.
     init(_ point: Restoration.Target, in source: ServerDirectories, _ progress: Progress)
         throws(StorageError)
     {
         try source.requireLog()
         let all = try SourceHistory.all(in: source)
+        directories = source
         histories = all
         (history, target) = (all[0], point)
         switch point {
@@ -34,7 +38,6 @@ struct RestoreSource {
         }
         if target == .end { try source.requireOneHistory() }
         try StartupDryRun.requireData(history.snapshots(progress), history.logs(progress))
-        if target == .end { try requireLatestState(of: source, progress) }
 
         progress.finish()
         if history.kind != .current { writeToStandardError("aviary: using \(history.name)\n") }
@@ -61,16 +64,22 @@ struct RestoreSource {
         histories.contains { $0.kind == .setAside(.diverged) } ? history.snapshotDirectory : nil
     }
 
-    /// Makes the checks of `data verify`, so that lost writes are not taken for the end of the data.
-    private func requireLatestState(of source: ServerDirectories, _ progress: Progress)
-        throws(StorageError)
-    {
-        var start = StartupDryRun(source)
+    /// Reads the tree at the target. The latest state must pass the checks of `data verify`, so that lost writes are not
+    /// taken for the end of the data.
+    func read(
+        with restoration: inout Restoration, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
+    ) throws(StorageError) -> DataTree {
+        guard target == .end else { return try restoration.prepare(snapshots: files, logs: logs) }
+
+        // Without its zoo.cfg, a standalone server's data is also checked against any lineage that it has.
+        let isMember = directories.configuration?.ensemble != nil
+        var start = StartupDryRun(isMember ? directories.configuration : nil)
         do throws(StorageError) {
-            _ = try start.runBesideServer(history.snapshots(progress), history.logs(progress))
-            try source.requireNewestLog()
+            let tree = try start.runBesideServer(files, logs)
+            try directories.requireNewestLog()
+            return try restoration.prepare(latest: tree, readBy: start.recovery, snapshots: files)
         } catch {
-            guard error.isDamage else { throw error }
+            guard error.isDamage, restoration.pointWithoutSubtree == nil else { throw error }
             throw StorageError(
                 error.code, "\(error.message). An earlier state can be named with --to-zxid")
         }

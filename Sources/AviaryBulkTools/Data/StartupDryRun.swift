@@ -12,8 +12,8 @@ struct StartupDryRun {
     /// files are damaged.
     private(set) var member: MemberStartup?
 
-    init(_ directories: ServerDirectories) {
-        configuration = directories.configuration
+    init(_ configuration: ServerConfiguration?) {
+        self.configuration = configuration
     }
 
     /// - Throws: for any damage, even damage that a member would repair from its leader.

@@ -60,7 +60,7 @@ package struct Restoration: Sendable {
         limited.summary = try LineageFile.load(last: .zero, in: files)
         limited.summary?.committed = .zero
         recovery = Recovery(limited)
-        var tree: DataTree
+        let tree: DataTree
         do throws(StorageError) {
             tree = try recovery.dryRun(snapshots: files, logs: logFiles)
         } catch {
@@ -71,6 +71,27 @@ package struct Restoration: Sendable {
             let reason = "the transaction before it is \(tree.lastProcessedZxid)"
             throw try outside(limit, because: reason, files, logFiles)
         }
+        return try select(from: tree, snapshots: files)
+    }
+
+    /// The tree to be written, from the latest state as a dry run of a server's start has read it.
+    package mutating func prepare<Files: FileSystem & ~Copyable>(
+        latest tree: consuming DataTree, readBy start: Recovery, snapshots files: borrowing Files
+    ) throws(StorageError) -> DataTree {
+        // A member leaves these two to its leader, and the restored data has none.
+        if start.hasTornBatch {
+            throw StorageError(
+                .corrupt,
+                "the last batch in this member's log is torn, and may have been acknowledged; use another member's data")
+        }
+        recovery = start
+        recovery.removeOrphans(from: &tree)
+        return try select(from: tree, snapshots: files)
+    }
+
+    private mutating func select<Files: FileSystem & ~Copyable>(
+        from tree: consuming DataTree, snapshots files: borrowing Files
+    ) throws(StorageError) -> DataTree {
         if try files.contains(RecoveringFile.name) {
             recovery.findings.warning(Backup.recoveringNote)
         }

@@ -247,7 +247,7 @@ package struct Recovery: Sendable {
     /// delete them.
     ///
     /// Source: ZooKeeperServer.loadData, ZooKeeper 3.9.5.
-    private mutating func removeOrphans(from tree: inout DataTree) {
+    mutating func removeOrphans(from tree: inout DataTree) {
         for session in tree.sessionsWithEphemerals where tree.sessions[session] == nil {
             let header = TxnHeader(
                 session: session, cxid: 0, zxid: tree.lastProcessedZxid, time: 0,
