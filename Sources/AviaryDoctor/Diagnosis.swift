@@ -11,10 +11,12 @@ package struct Diagnosis: Sendable {
     package let silentCount: Int
     /// Checks that did not run in full, grouped by the remedy that would let them run.
     package let skipped: [(remedy: String, checks: [String])]
+    private let requiredValues: [String]
 
     /// - Parameter areNamed: whether the user asked for these checks by name.
     package init(_ facts: EnsembleFacts, _ checks: [DoctorCheck], areNamed: Bool = false) {
         self.facts = facts
+        requiredValues = checks.flatMap(\.requiredValues).uniqued()
         var findings: [Finding] = []
         var skipped: [String: [String]] = [:]
         var silentCount = 0
@@ -121,12 +123,11 @@ package struct Diagnosis: Sendable {
     /// A check passes over a member that lacks its value, as Apache's servers do. For an Aviary member
     /// that would look like health.
     private var lackingValues: [Finding] {
-        let keys = ["snapshot_failed", "memory_used_bytes"]
-        return facts.serving.compactMap { member in
+        facts.serving.compactMap { member in
             guard member.now.version?.isAviary == true, let values = member.now.values else {
                 return nil
             }
-            let missing = keys.filter { values[$0] == nil }
+            let missing = requiredValues.filter { values[$0] == nil }
             if missing.isEmpty { return nil }
             return Self.unknown(
                 "\(member.name) was only partly examined: its mntr lacks \(missing.joined(separator: ", ")).",

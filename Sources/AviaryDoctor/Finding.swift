@@ -48,6 +48,8 @@ package struct DoctorCheck: Sendable {
     }
 
     package let name: String
+    /// The values of `mntr` without which the check passes over a member, and which every Aviary server reports.
+    let requiredValues: [String]
     /// Whether the check compares members, and so needs more than one.
     private let comparesMembers: Bool
     private let run: @Sendable (EnsembleFacts) -> Result
@@ -67,10 +69,11 @@ package struct DoctorCheck: Sendable {
     }
 
     init(
-        _ name: String, comparesMembers: Bool = false,
+        _ name: String, comparesMembers: Bool = false, requires values: [String] = [],
         _ run: @escaping @Sendable (EnsembleFacts) -> Result
     ) {
         self.name = name
+        requiredValues = values
         self.comparesMembers = comparesMembers
         self.run = run
     }
@@ -109,18 +112,15 @@ package struct DoctorCheck: Sendable {
 
 extension DoctorCheck {
     /// Creates a check that examines each member's `mntr` values separately.
-    ///
-    /// - Parameters:
-    ///   - name: the check's name.
-    ///   - find: returns nil if nothing is wrong.
+    /// `find` returns nil if nothing is wrong.
     static func ofValues(
-        _ name: String,
+        _ name: String, requires values: String...,
         _ find:
             @escaping @Sendable (MemberFacts, EnsembleFacts) -> (
                 Finding.Severity, problem: String, advice: String
             )?
     ) -> DoctorCheck {
-        DoctorCheck(name) { facts in
+        DoctorCheck(name, requires: values) { facts in
             let known = facts.members.filter { $0.now.values != nil }
             if known.isEmpty { return .lacking("mntr") }
             return .all(known.compactMap { find($0, facts) })

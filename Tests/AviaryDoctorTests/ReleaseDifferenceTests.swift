@@ -14,23 +14,28 @@ struct ReleaseDifferenceTests {
         return Diagnosis(facts, DoctorCheck.all.filter { $0.name == check })
     }
 
-    @Test(arguments: ["snapshot_failed", "memory_used_bytes"])
+    @Test(arguments: DoctorCheck.all.flatMap(\.requiredValues))
     func `an Aviary member that lacks a value is unknown, and hides no other member's problem`(
         key: String
     ) {
-        let diagnosis = Self.diagnosis("snapshots") { members in
-            for index in [0, 1] {
-                members[index].now.server["Zookeeper version"] = "3.9.5-aviary-1.0.0, built on x"
-                members[index].now.values?["snapshot_failed"] = "\(index)"
-                members[index].now.values?["memory_used_bytes"] = "1000"
+        var facts = DoctorTests.healthy
+        for index in [0, 1] {
+            facts.members[index].now.server["Zookeeper version"] = "3.9.5-aviary-1.0.0, built on x"
+            for required in DoctorCheck.all.flatMap(\.requiredValues) {
+                facts.members[index].now.values?[required] = "0"
             }
-            members[0].now.values?[key] = nil
+            facts.members[index].now.values?["snapshot_failed"] = "\(index)"
         }
+        facts.members[0].now.values?[key] = nil
+
+        let checks = DoctorCheck.all.filter { $0.name == "snapshots" || $0.requiredValues.contains(key) }
+        let diagnosis = Diagnosis(facts, checks)
         #expect(diagnosis.findings.map { $0.problem.hasPrefix("zk2:2181") } == [true])
         #expect(
             diagnosis.unexamined.map(\.problem) == [
                 "zk1:2181 was only partly examined: its mntr lacks \(key)."
             ])
+        #expect(Diagnosis(facts, DoctorCheck.all.filter { $0.name == "zxids" }).unexamined == [])
     }
 
     @Test func `a failed snapshot is not a disk problem that blocks a change of members`() {
