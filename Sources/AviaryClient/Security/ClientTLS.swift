@@ -6,7 +6,7 @@
     ///
     /// ```swift
     /// var configuration = ClientConfiguration()
-    /// configuration.tls = ClientTLS(authorities: "ca.pem", identity: "app.pem")
+    /// configuration.tls = ClientTLS(authorities: "ca.pem", identity: .file(pathOfCertificate))
     /// ```
     ///
     /// Files may be PEM, Java key stores or PKCS #12. They are reloaded when they change, and a new

@@ -48,12 +48,12 @@ struct ClientTexts {
         **Swift**
 
             var configuration = ClientConfiguration()
-            configuration.tls = ClientTLS(authorities: "ca.pem", identity: "\(client).pem")
+            configuration.tls = ClientTLS(authorities: .file("ca.pem"), identity: .file("\(client).pem"))
             try await ZooKeeper.withSession("\(chrooted)", configuration: configuration) { zk in
                 print(try await zk.getChildren("/"))
             }
 
-        The package needs the trait `TLS`, which is on by default.
+        If your manifest lists traits for Aviary, add `TLS` to them.
 
         **C**
 

@@ -10,3 +10,12 @@ func report(servers: String) async throws {
         }
     }
 }
+
+func listJobs(servers: String, folder: String) async throws {
+    var configuration = ClientConfiguration()
+    configuration.tls = ClientTLS(
+        authorities: .file("\(folder)/ca.pem"), identity: .file("\(folder)/jobs.pem"))
+    try await ZooKeeper.withSession(servers, configuration: configuration) { zk in
+        print(try await zk.whoAmI(), try await zk.getChildren("/"))
+    }
+}

@@ -17,4 +17,15 @@ struct TestServersPage {
             }
         }
     }
+
+    @Test func `an ephemeral node outlives the ensemble's leader`() async throws {
+        try await TestingEnsemble.withEnsemble { ensemble in
+            try await ZooKeeper.withSession(ensemble.connectString) { zk in
+                try await zk.create("/worker", mode: .ephemeral)
+                try await ensemble.waitForLeader().kill()
+                let worker = try await zk.withRetries { try await zk.exists("/worker") }
+                #expect(worker != nil)
+            }
+        }
+    }
 }
