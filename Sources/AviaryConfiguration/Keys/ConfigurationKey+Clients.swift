@@ -5,14 +5,15 @@ extension ConfigurationKey {
     @KeyList static var clients: [ConfigurationKey] {
         ConfigurationKey(
             "clientPort", .number(\.clientPort, in: Setting.port, of: "a port"),
-            "The port for clients. A `server.N` line may have it instead.", default: "required",
+            "The port for clients, unless the `server.N` line specifies it.", default: "required",
             example: "2181", note: "0: the system chooses one.")
         ConfigurationKey(
             "clientPortAddress", .optionalText(\.clientPortAddress),
-            "The address or name to listen on.", default: "all addresses", example: "127.0.0.1")
+            "The address that `clientPort` binds. A specific address in `server.N` overrides a wildcard here.",
+            default: "all addresses", example: "127.0.0.1")
         ConfigurationKey(
             "listenOnIPv4Only", .boolean(\.listensOnIPv4Only),
-            "Whether every port stays closed on IPv6. Otherwise `0.0.0.0` includes IPv6, as in Java.",
+            "Whether the server listens only on IPv4. Otherwise `0.0.0.0` includes IPv6, as in Java.",
             note: "Aviary's own key.")
         ConfigurationKey(
             "clientSocket", .optionalText(\.clientSocket),
@@ -55,11 +56,11 @@ extension ConfigurationKey {
             example: "60000")
         ConfigurationKey(
             "localSessionsEnabled", .boolean(\.core.localSessions),
-            "Whether a session is known only to its own server until it needs more.")
+            "Whether new sessions are local: known only to their own server.")
         ConfigurationKey(
             "localSessionsUpgradingEnabled", .boolean(\.core.localSessionsUpgrading),
-            "Whether a local session that makes an ephemeral node becomes a global one; if not, the "
-                + "node is refused.")
+            "Whether a local session becomes global when it creates an ephemeral node. Otherwise the create fails."
+        )
         ConfigurationKey(
             "readonlymode.enabled", .boolean(\.core.readOnlyMode),
             "Whether a member without a quorum serves read-only clients.")
@@ -83,7 +84,7 @@ extension ConfigurationKey {
             "How many connections one client address may have; 0: no limit.")
         ConfigurationKey(
             "maxCnxns", .limit(\.core.maxCnxns, of: "connections"),
-            "How many connections there may be in all; 0: as many as the system allows.",
+            "The maximum number of client connections; 0: as many as the system allows.",
             example: "1000")
         ConfigurationKey(
             "multiRead.maxOps", .limit(\.core.maximumMultiReadOperations, of: "operations"),
@@ -96,23 +97,26 @@ extension ConfigurationKey {
             example: "67108864", note: "Apache's default is 64 MiB.")
         ConfigurationKey(
             "globalOutstandingLimit", .number(\.core.globalOutstandingLimit, of: "requests"),
-            "With more requests in progress, clients that wait for an answer are not read.")
+            "Above this many requests in progress, the server stops reading from clients that await a reply."
+        )
         ConfigurationKey(
             "request_throttle_max_requests",
             .number(\.core.requestThrottleMaxRequests, of: "requests"),
-            "With this many requests in progress, no client is read; 0: no limit.",
+            "At this many requests in progress, the server stops reading from all clients; 0: no limit.",
             example: "20000")
         ConfigurationKey(
             "throttled_op_wait_time",
             .number(\.core.throttledOpWaitMilliseconds, of: "milliseconds"),
-            "A request that waited longer to be read is refused; 0: none is.", example: "10000")
+            "A request that was throttled for longer than this is refused; 0: off.",
+            example: "10000")
         ConfigurationKey(
             "largeRequestThreshold", .limit(\.core.largeRequestThresholdBytes, of: "bytes"),
-            "A write that is longer counts as large; 0: none does.", example: "100000")
+            "Writes above this size count towards `largeRequestMaxBytes`; 0: off.",
+            example: "100000")
         ConfigurationKey(
             "largeRequestMaxBytes",
             .number(\.core.largeRequestMaximumBytes, in: Setting.positive, of: "bytes"),
-            "How much all large writes in progress may take; the client of one more is disconnected."
+            "The maximum total size of large writes in progress. A client that exceeds it is disconnected."
         )
         ConfigurationKey(
             "nio.sessionlessCnxnTimeout",
@@ -121,7 +125,8 @@ extension ConfigurationKey {
             "The timeout for a new connection's session handshake.")
         ConfigurationKey(
             "connection_throttle_tokens", .number(\.core.connectionThrottle.tokens, of: "tokens"),
-            "How many handshakes may come at once; 0: no limit.", example: "200")
+            "The size of the token bucket that throttles session handshakes; 0: no throttle.",
+            example: "200")
         ConfigurationKey(
             "connection_throttle_fill_time",
             .number(\.core.connectionThrottle.fillTimeMilliseconds, of: "milliseconds"),
@@ -135,18 +140,19 @@ extension ConfigurationKey {
             .number(
                 \.core.connectionThrottle.freezeTimeMilliseconds, in: Setting.naturalOrMinusOne,
                 of: "milliseconds"),
-            "How long the probability of a refusal stays as it is; -1: handshakes are refused only "
-                + "without tokens.", example: "100")
+            "How often the throttle adjusts its probability of refusing a handshake; -1: it refuses only when tokens run out.",
+            example: "100")
         ConfigurationKey(
             "connection_throttle_drop_increase", .fraction(\.core.connectionThrottle.dropIncrease),
-            "By how much the probability of a refusal grows.")
+            "How much the refusal probability rises when tokens run out.")
         ConfigurationKey(
             "connection_throttle_drop_decrease", .fraction(\.core.connectionThrottle.dropDecrease),
-            "By how much it shrinks.")
+            "How much the refusal probability falls in one adjustment.")
         ConfigurationKey(
             "connection_throttle_decrease_ratio",
             .fraction(\.core.connectionThrottle.decreaseRatio),
-            "It shrinks while no larger part of the tokens is in use.", example: "0.1")
+            "The refusal probability falls while at most this fraction of the tokens is in use.",
+            example: "0.1")
         ConfigurationKey(
             "connection_throttle_weight_enabled",
             .boolean(\.core.connectionThrottle.isWeighted),

@@ -15,7 +15,7 @@ extension ConfigurationKey {
             default: "`dataDir`", example: "/var/lib/aviary-log")
         ConfigurationKey(
             "snapCount", .raisedNumber(\.core.snapCount, atLeast: 2, of: "transactions"),
-            "About how many transactions lie between two snapshots, but at least as many as the tree has nodes."
+            "The approximate number of transactions between snapshots. The tree's node count applies if it is higher."
         )
         ConfigurationKey(
             "snapSizeLimitInKb", .limit(\.core.snapSizeLimitBytes, unit: 1024, of: "KiB"),
@@ -26,11 +26,11 @@ extension ConfigurationKey {
             example: "1073741824", note: "Aviary's own key.")
         ConfigurationKey(
             "refuseGrowthWhenFull", .boolean(\.core.refusesGrowthWhenFull),
-            "Whether writes that add to the tree are refused close to a voter's memory limit.",
+            "Whether writes that enlarge the tree are refused when a voter nears its memory limit.",
             note: "Aviary's own key.")
         ConfigurationKey(
             "txnLogSizeLimitInKb", .limit(\.txnLogSizeLimitKiB, of: "KiB"),
-            "The size at which a log file is closed and the next one begun; 0: no limit.",
+            "The size at which a new log file begins; 0: no limit.",
             example: "1048576")
         ConfigurationKey(
             "preAllocSize", .number(\.preAllocSizeKiB, of: "KiB"),
@@ -38,7 +38,7 @@ extension ConfigurationKey {
         ConfigurationKey(
             "fsync.warningthresholdms",
             .number(\.fsyncWarningThresholdMilliseconds, of: "milliseconds"),
-            "An fsync of the log that takes longer is logged as a warning.")
+            "An fsync that takes longer than this causes a warning.")
         ConfigurationKey(
             "snapshot.compression.method", .snapshotCompression,
             "How snapshots are compressed: `gz`, `snappy`, or not at all.")
@@ -59,7 +59,7 @@ extension ConfigurationKey {
             example: "24h", note: "Aviary's own key.")
         ConfigurationKey(
             "autopurge.retainBytes", .number(\.retention.bytes, in: 0...Int.max, of: "bytes"),
-            "A purge keeps older snapshots and logs until all of them reach this size; 0: off.",
+            "A purge keeps older snapshots and logs up to this total size; 0: off.",
             example: "10000000000", note: "Aviary's own key.")
         ConfigurationKey(
             "datadir.autocreate", .boolean(\.dataDirAutocreate),
@@ -71,7 +71,7 @@ extension ConfigurationKey {
         ConfigurationKey(
             "db.autocreate", .boolean(\.bootstrap.databaseAutocreate),
             "Whether a member without data may vote.",
-            note: "With a file `initialize` in `dataLogDir` it may in any case, and at once.")
+            note: "It always votes at once if `dataLogDir` contains a file `initialize`.")
         ConfigurationKey(
             "forceSync",
             .none("Aviary acknowledges nothing before it is on the disk", unless: "yes"),
@@ -90,14 +90,14 @@ extension ConfigurationKey {
         ConfigurationKey(
             "closeSessionTxn.enabled",
             .none("the end of a session always lists its nodes", unless: "true"),
-            "Whether the log lists the ephemeral nodes that go with a session.", default: "true")
+            "Whether the log lists the ephemeral nodes of a closed session.", default: "true")
     }
 
     @KeyList static var nodes: [ConfigurationKey] {
         ConfigurationKey(
             "jute.maxbuffer",
             .number(\.core.maximumFrameLength, in: Setting.positive, of: "bytes"),
-            "The longest request, and about the largest data of a node. Clients have the same limit."
+            "The maximum size of a request, and so roughly of a node's data. Clients have the same setting."
         )
         ConfigurationKey(
             "extendedTypesEnabled", .boolean(\.core.extendedTypes),
@@ -113,7 +113,7 @@ extension ConfigurationKey {
         ConfigurationKey(
             "znode.container.maxPerMinute",
             .number(\.core.maximumContainersPerMinute, in: Setting.positive, of: "nodes"),
-            "How many of them are deleted in a minute, at most.")
+            "The maximum number of containers and TTL nodes deleted per minute.")
         ConfigurationKey(
             "znode.container.maxNeverUsedIntervalMs",
             .number(\.core.containerNeverUsedMilliseconds, of: "milliseconds"),

@@ -33,7 +33,7 @@ extension ConfigurationKey {
             example: "10.0.0.5")
         ConfigurationKey(
             "client.portUnification", .optionalBoolean(\.encryption.statedClientPortUnification),
-            "Whether `clientPort` also accepts TLS. Unless it is set, only on the addresses of `secureClientPort`, and on loopback.",
+            "Whether `clientPort` also accepts TLS. If unset, it does so only on loopback and the addresses of `secureClientPort`.",
             default: "true with `secureClientPort`", example: "false",
             note: "Apache's default is false.")
         ConfigurationKey(
@@ -45,11 +45,11 @@ extension ConfigurationKey {
         )
         ConfigurationKey(
             "ssl.quorum.allowUnlistedServers", .boolean(\.encryption.allowsUnlistedServers),
-            "Whether a server on a host in no `server.N` line may connect although the members' CA also issues to "
-                + "clients, or is public. Needs `reconfigEnabled`.", note: "Aviary's own key.")
+            "Whether servers without a `server.N` line may connect even if the members' CA is public or also signs clients' certificates. Needs `reconfigEnabled`.",
+            note: "Aviary's own key.")
         ConfigurationKey(
             "plaintext", .optionalText(\.encryption.plaintext),
-            "`accepted`: no warning that clients are not encrypted.", example: "accepted",
+            "`accepted` silences the warning about unencrypted clients.", example: "accepted",
             note: "Aviary's own key.")
         ConfigurationKey(
             "netty.server.outstandingHandshake.limit",
@@ -81,33 +81,33 @@ extension ConfigurationKey {
             example: "server.pem", note: "Relative to the working directory, or to `zoo.cfg`.")
         ConfigurationKey(
             "\(prefix)keyStore.keyLocation", .optionalText(\.encryption[side].keyStore.keyLocation),
-            "A PEM file with the private key, if it is not with the certificate.",
+            "A separate PEM file with the private key.",
             default: "NAME.key beside NAME.crt", example: "privkey.pem", note: "Aviary's own key.")
         ConfigurationKey(
             "\(prefix)keyStore.password", .secret(\.encryption[side].keyStore.password),
-            "Its password.", example: "secret")
+            "The store's password.", example: "secret")
         ConfigurationKey(
             "\(prefix)keyStore.passwordPath",
             .optionalText(\.encryption[side].keyStore.passwordPath),
             "A file with the password, which overrides `keyStore.password`.",
             example: "/etc/zookeeper/password")
         ConfigurationKey(
-            "\(prefix)keyStore.type", .silent, "Its format, which is detected from the content.")
+            "\(prefix)keyStore.type", .silent, "The store's format, detected automatically.")
         ConfigurationKey(
             "\(prefix)trustStore.location", .optionalText(\.encryption[side].trustStore.location),
-            "A file with the CAs, or the certificates themselves, that are trusted: PEM, DER, PKCS #7, "
+            "A file of trusted CAs or certificates: PEM, DER, PKCS #7, "
                 + "JKS or PKCS #12.",
             default: side == .members ? "the system's CAs" : "none", example: "ca.pem")
         ConfigurationKey(
             "\(prefix)trustStore.password", .secret(\.encryption[side].trustStore.password),
-            "Its password.", example: "secret")
+            "The store's password.", example: "secret")
         ConfigurationKey(
             "\(prefix)trustStore.passwordPath",
             .optionalText(\.encryption[side].trustStore.passwordPath),
             "A file with the password, which overrides `trustStore.password`.",
             example: "/etc/zookeeper/password")
         ConfigurationKey(
-            "\(prefix)trustStore.type", .silent, "Its format, which is detected from the content.")
+            "\(prefix)trustStore.type", .silent, "The store's format, detected automatically.")
     }
 
     /// The stores that take the place of the two above in one role.
@@ -116,7 +116,7 @@ extension ConfigurationKey {
     private static func storesByRole(of side: TLSSide) -> [ConfigurationKey] {
         let own = clientKeyStore(of: side)
         // A server never connects to a client port.
-        let unused = own.map { ConfigurationKey($0.name, .silent, "A setting of clients.") }
+        let unused = own.map { ConfigurationKey($0.name, .silent, "Used only by clients.") }
         return serverTrustStore(of: side) + (side == .members ? own : unused)
     }
 
@@ -124,33 +124,33 @@ extension ConfigurationKey {
         let prefix = "\(side.prefix)server.trustStore."
         ConfigurationKey(
             "\(prefix)location", .optionalText(\.encryption[side].serverTrustStore.location),
-            "The CAs with which this server verifies those who connect to it.",
+            "The CAs that verify incoming connections.",
             default: "as `trustStore`", example: "callers-ca.pem")
         ConfigurationKey(
             "\(prefix)password", .secret(\.encryption[side].serverTrustStore.password),
-            "Its password.", example: "secret")
+            "The store's password.", example: "secret")
         ConfigurationKey(
             "\(prefix)passwordPath",
             .optionalText(\.encryption[side].serverTrustStore.passwordPath),
-            "A file with that password.", example: "/etc/zookeeper/password")
+            "A file with the store's password.", example: "/etc/zookeeper/password")
         ConfigurationKey(
-            "\(prefix)type", .silent, "Its format, which is detected from the content.")
+            "\(prefix)type", .silent, "The store's format, detected automatically.")
     }
 
     @KeyList private static func clientKeyStore(of side: TLSSide) -> [ConfigurationKey] {
         let prefix = "\(side.prefix)client.keyStore."
         ConfigurationKey(
             "\(prefix)location", .optionalText(\.encryption[side].clientKeyStore.location),
-            "The certificate and private key with which this server connects to others.",
+            "The certificate and private key for outgoing connections.",
             default: "as `keyStore`", example: "caller.pem")
         ConfigurationKey(
             "\(prefix)password", .secret(\.encryption[side].clientKeyStore.password),
-            "Its password.", example: "secret")
+            "The store's password.", example: "secret")
         ConfigurationKey(
             "\(prefix)passwordPath", .optionalText(\.encryption[side].clientKeyStore.passwordPath),
-            "A file with that password.", example: "/etc/zookeeper/password")
+            "A file with the store's password.", example: "/etc/zookeeper/password")
         ConfigurationKey(
-            "\(prefix)type", .silent, "Its format, which is detected from the content.")
+            "\(prefix)type", .silent, "The store's format, detected automatically.")
     }
 
     @KeyList private static func handshake(of side: TLSSide) -> [ConfigurationKey] {
@@ -160,7 +160,7 @@ extension ConfigurationKey {
             "The TLS versions, comma-separated.", default: "TLSv1.3,TLSv1.2", example: "TLSv1.3")
         ConfigurationKey(
             "\(prefix)protocol", .optionalText(\.encryption[side].protocolName),
-            "One version, where `enabledProtocols` is not set.", example: "TLSv1.3")
+            "The TLS version, if `enabledProtocols` is unset.", example: "TLSv1.3")
         ConfigurationKey(
             "\(prefix)ciphersuites", .optionalText(\.encryption[side].cipherSuites),
             "Cipher suites by Java's names, comma-separated.", default: "all that are safe",
@@ -198,7 +198,7 @@ extension ConfigurationKey {
             .refused(
                 "names a Java class that decides who is let in; leave it out, or write x509",
                 unless: "x509"),
-            "The authentication provider that looks at certificates.", default: "x509")
+            "The authentication provider for certificates.", default: "x509")
         ConfigurationKey(
             "\(prefix)sslProvider", .silent, "The Java library for TLS.")
     }
@@ -210,7 +210,8 @@ extension ConfigurationKey {
             "Whether a server's certificate must be for its host.", default: "true")
         ConfigurationKey(
             "ssl.quorum.hostnameVerification", .boolean(\.encryption.members.hostnameVerification),
-            "Whether a member's certificate must be for its host.")
+            "Whether a member's certificate must match its host. An IP address needs an IP entry, not a DNS name."
+        )
         ConfigurationKey(
             "ssl.clientHostnameVerification",
             .boolean(\.encryption.clients.clientHostnameVerification),
@@ -247,7 +248,7 @@ extension ConfigurationKey {
     @KeyList private static var memberSASL: [ConfigurationKey] {
         ConfigurationKey(
             "quorum.auth.enableSasl", .boolean(\.encryption.memberSASL.isEnabled),
-            "Whether members may authenticate by SASL when they connect to this one.")
+            "Whether other members may authenticate to this one with SASL.")
         ConfigurationKey(
             "quorum.auth.learnerRequireSasl", .boolean(\.encryption.memberSASL.learnerRequires),
             "Whether this server authenticates when it connects to the others.")

@@ -16,7 +16,7 @@ extension ConfigurationKey {
             example: "1")
         ConfigurationKey(
             "dynamicConfigFile", .optionalText(\.dynamicConfigFile),
-            "The file with the members, in place of lines here.",
+            "A separate file for the `server.N` lines.",
             example: "/etc/zookeeper/zoo.cfg.dynamic")
         ConfigurationKey(
             "initLimit", .number(\.quorum.initLimit, of: "ticks"),
@@ -29,7 +29,7 @@ extension ConfigurationKey {
         ConfigurationKey(
             "leaderTimeout",
             .number(\.quorum.leaderTimeout, in: 100...Int(Int32.max), of: "milliseconds"),
-            "How long a leader and its quorum may be out of touch before there is an election; capped at `syncLimit`.",
+            "How long a leader and its quorum may lose contact before an election; at most `syncLimit`.",
             note: "Aviary's own key.")
         ConfigurationKey(
             "leaderPriority", .leaderPriority,
@@ -46,11 +46,11 @@ extension ConfigurationKey {
             note: "Aviary's own key.")
         ConfigurationKey(
             "joinOnly", .boolean(\.bootstrap.joinOnly),
-            "Without data, this member waits for an existing ensemble, and never bootstraps one.",
+            "Whether a member without data only joins an existing ensemble, and never bootstraps one.",
             note: "Aviary's own key.")
         ConfigurationKey(
             "foundWithAllVoters", .optionalBoolean(\.bootstrap.foundWithAllVoters),
-            "Without data, this member helps to bootstrap an ensemble only once all voters are there.",
+            "Whether a member without data waits for all voters before it bootstraps an ensemble.",
             default: "true, unless `foundingWait` is set", example: "false",
             note: "Aviary's own key.")
         ConfigurationKey(
@@ -61,7 +61,7 @@ extension ConfigurationKey {
             note: "Aviary's own key.")
         ConfigurationKey(
             "discardMembership", .optionalText(\.discardedMembership),
-            "The version of the stored members that this file overrules, after a split or a permanent loss of the quorum.",
+            "The version of the [stored member list](ensemble.md#where-members-are-stored) to discard, after a split or a permanent loss of the quorum.",
             example: "100000004", note: "Aviary's own key.")
         ConfigurationKey(
             "standaloneEnabled", .boolean(\.standaloneEnabled),
@@ -71,11 +71,11 @@ extension ConfigurationKey {
             "Whether members can be added and removed while the ensemble runs.")
         ConfigurationKey(
             "peerType", .peerType,
-            "`participant` or `observer`; the member's own `server.N` line decides.",
+            "`participant` or `observer`. The member's `server.N` line overrides it.",
             example: "observer")
         ConfigurationKey(
             "multiAddress.enabled", .boolean(\.links.sendsAllAddresses),
-            "Whether members may have several addresses, with a vertical bar between two.")
+            "Whether a member may have several addresses, separated by vertical bars.")
         ConfigurationKey(
             "quorumListenOnAllIPs", .boolean(\.links.listensOnAllAddresses),
             "Whether the quorum and election ports bind all addresses.")
@@ -101,7 +101,7 @@ extension ConfigurationKey {
             "quorumCnxnTimeoutMs",
             .number(
                 \.quorumCnxnTimeoutMilliseconds, in: Setting.naturalOrMinusOne, of: "milliseconds"),
-            "The handshake timeout of such a connection; -1: `syncLimit` ticks.",
+            "The handshake timeout for election ports; -1: `syncLimit` ticks.",
             example: "10000")
         ConfigurationKey(
             "electionPortBindRetry", .number(\.electionPortBindRetry, of: "attempts"),
@@ -118,7 +118,7 @@ extension ConfigurationKey {
             "fastleader.maxNotificationInterval",
             .number(
                 \.quorum.maximumNotificationInterval, in: Setting.positive, of: "milliseconds"),
-            "The longest such pause, up to a third of `leaderTimeout`.")
+            "The longest pause between repeated votes; at most a third of `leaderTimeout`.")
         ConfigurationKey(
             "connectToLearnerMasterLimit",
             .number(\.quorum.connectToLearnerMasterLimit, of: "ticks"),
@@ -130,22 +130,22 @@ extension ConfigurationKey {
         ConfigurationKey(
             "commitLogCount",
             .raisedNumber(\.quorum.historyLimit, atLeast: 500, of: "transactions"),
-            "How many transactions a member keeps in memory for others that lack some.")
+            "How many recent transactions stay in memory to catch up other members.")
         ConfigurationKey(
             "snapshotSizeFactor", .snapshotSizeFactor,
-            "How large the log that another member is sent may be, as a part of the snapshot; -1: "
-                + "no log is sent.")
+            "A lagging member catches up from the log if it needs at most this fraction of the tree's size; -1: never."
+        )
         ConfigurationKey(
             "forceSnapshotSync", .boolean(\.quorum.forceSnapshotSync),
             "Whether a member that is behind is always sent a snapshot.")
         ConfigurationKey(
             "leader.maxConcurrentSnapSyncs",
             .number(\.quorum.maximumSnapSyncs, in: Setting.positive, of: "observers"),
-            "How many observers are sent a snapshot at a time.")
+            "How many observers may receive a snapshot at once.")
         ConfigurationKey(
             "leader.maxConcurrentDiffSyncs",
             .number(\.quorum.maximumDiffSyncs, in: Setting.positive, of: "observers"),
-            "How many observers are sent the transactions that they lack at a time.")
+            "How many observers may receive missed transactions at once.")
         ConfigurationKey(
             "electionAlg",
             .refused(

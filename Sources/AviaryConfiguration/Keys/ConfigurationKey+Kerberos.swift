@@ -20,7 +20,7 @@ extension ConfigurationKey {
             "Whether identities omit the principal's `@REALM`.")
         ConfigurationKey(
             "kerberos.*", .none("tickets are renewed at half their lifetime"),
-            "How often a server logs in again: `kerberos.minReLoginTimeMs`.")
+            "How often tickets are renewed: `kerberos.minReLoginTimeMs`.")
         ConfigurationKey(
             "kinit", .none("Aviary runs no kinit; use a keytab"),
             "The program that renews tickets.")
@@ -33,7 +33,7 @@ extension ConfigurationKey {
         ConfigurationKey(
             "kerberos.canonicalizeHostNames",
             .boolean(\.security.kerberos.canonicalizesHostNames),
-            "Whether members' principals have the names that reverse DNS gives for those hosts.")
+            "Whether `_HOST` in members' principals is the host's reverse DNS name.")
         ConfigurationKey(
             "quorum.auth.kerberos.requireSameService",
             .boolean(\.security.kerberos.requiresSameService),
@@ -43,7 +43,7 @@ extension ConfigurationKey {
         ConfigurationKey(
             "quorum.auth.kerberos.allowUnlistedHosts",
             .boolean(\.security.kerberos.allowsUnlistedHosts),
-            "Whether a server on a host in no `server.N` line may connect, if its principal has this "
-                + "server's service and realm.", note: "Aviary's own key.")
+            "Whether servers without a `server.N` line may connect, if their principal has this server's service and realm.",
+            note: "Aviary's own key.")
     }
 }

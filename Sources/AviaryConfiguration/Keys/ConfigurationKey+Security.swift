@@ -5,17 +5,17 @@ extension ConfigurationKey {
     @KeyList static var security: [ConfigurationKey] {
         ConfigurationKey(
             "skipACL", .exactYes(\.core.skipACL),
-            "Whether ACL checks are skipped: only for exactly `yes`.")
+            "`yes`, in lower case, turns ACL checks off.")
         ConfigurationKey(
             "acceptUnresolvedFlags", .boolean(\.acceptsUnresolvedFlags),
             "Whether the server starts although its shell files have [unresolved flags](#jvm-flags-and-javaenv).",
             note: "Aviary's own key.")
         ConfigurationKey(
             "DigestAuthenticationProvider.enabled", .boolean(\.security.digestEnabled),
-            "Whether clients can log in with the scheme `digest`.")
+            "Whether clients can authenticate with the scheme `digest`.")
         ConfigurationKey(
             "DigestAuthenticationProvider.digestAlg", .digestAlgorithm,
-            "The hash of that scheme: `MD5`, `SHA1`, `SHA-256`, `SHA-384`, `SHA-512`, `SHA3-256`, `SHA3-384` or `SHA3-512`.",
+            "The hash for `digest` passwords: `MD5`, `SHA1`, `SHA-256`, `SHA-384`, `SHA-512`, `SHA3-256`, `SHA3-384` or `SHA3-512`.",
             example: "SHA-256")
         ConfigurationKey(
             "DigestAuthenticationProvider.superDigest", .secret(\.security.superDigest),
@@ -27,10 +27,10 @@ extension ConfigurationKey {
             example: "/etc/zookeeper/jaas.conf")
         ConfigurationKey(
             "sasl.serverconfig", .text(\.security.jaasSection),
-            "The section of that file for clients.")
+            "The JAAS section that authenticates clients.")
         ConfigurationKey(
             "sasl.usersFile", .optionalText(\.security.saslUsersFile),
-            "A file with the users of SASL DIGEST-MD5, `user:password` a line.",
+            "A file of SASL DIGEST-MD5 users, one `user:password` per line.",
             example: "/etc/aviary/users", note: "Aviary's own key.")
         ConfigurationKey(
             "SASLAuthenticationProvider.superPassword",
@@ -38,28 +38,29 @@ extension ConfigurationKey {
             "The password of the SASL user `super`.", example: "secret")
         ConfigurationKey(
             "authProvider.*", .family,
-            "A class of Apache's that adds a scheme: those of SASL, `x509`, `ensemble`, `digest` and `ip`.",
+            "Apache's Java class for an authentication scheme: SASL, `x509`, `ensemble`, `digest` or `ip`.",
             example: "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
-            note: "Classes of others are ignored with a warning.")
+            note: "Other classes are ignored with a warning.")
         ConfigurationKey(
             "superUser", .family, "A SASL superuser, who bypasses all ACLs.", example: "super")
         ConfigurationKey(
-            "superUser.*", .family, "More of them, as in `superUser.2=admin`.", example: "admin")
+            "superUser.*", .family, "Further SASL superusers, as in `superUser.2=admin`.",
+            example: "admin")
         ConfigurationKey(
             "letAnySaslUserDoX", .optionalText(\.security.letAnySaslUserDoX),
             "The SASL id that stands for every SASL user in ACLs.", example: "anyone")
         ConfigurationKey(
             "allowSaslFailedClients", .boolean(\.security.allowSaslFailedClients),
-            "Whether a client whose SASL login failed stays connected.")
+            "Whether a client stays connected after failing SASL authentication.")
         ConfigurationKey(
             "sessionRequireClientSASLAuth", .boolean(\.security.sessionRequireClientSASLAuth),
-            "Whether a client has to log in by SASL before anything else.")
+            "Whether clients must first authenticate with SASL.")
         ConfigurationKey(
             "enforce.auth.enabled", .boolean(\.security.enforceAuthEnabled),
-            "Whether a client has to log in by one of `enforce.auth.schemes`.")
+            "Whether clients must authenticate with one of `enforce.auth.schemes`.")
         ConfigurationKey(
             "enforce.auth.schemes", .optionalText(\.security.enforceAuthSchemes),
-            "These schemes, comma-separated.", example: "sasl")
+            "The schemes that satisfy `enforce.auth.enabled`, comma-separated.", example: "sasl")
         ConfigurationKey(
             "ensembleAuthName", .optionalText(\.security.ensembleAuthName),
             "Names of this ensemble, comma-separated, for the scheme `ensemble`.",
@@ -70,15 +71,15 @@ extension ConfigurationKey {
             "Whether the scheme `ip` trusts a proxy's header.", default: "false")
         ConfigurationKey(
             "X509AuthenticationProvider.superUser", .optionalText(\.security.x509SuperUser),
-            "The superuser, by the name in its certificate.",
+            "The subject of the superuser's certificate.",
             example: "CN=admin,O=orders")
         ConfigurationKey(
             "initialTree.closeRoot", .boolean(\.security.initialTree.closesRoot),
-            "Whether a new ensemble lets only that client change `/` and create nodes in it.",
+            "Whether a new ensemble lets only `X509AuthenticationProvider.superUser` change `/` and create top-level nodes.",
             note: "Aviary's own key.")
         ConfigurationKey(
             "initialTree.subtrees", .optionalText(\.security.initialTree.subtreesText),
-            "Top-level nodes of such an ensemble, each private to one certificate, with semicolons.",
+            "A new ensemble's top-level nodes, each private to one certificate: `PATH:SUBJECT`, semicolon-separated.",
             example: "/app:CN=app,O=orders", note: "Aviary's own key.")
         ConfigurationKey(
             "initialTree.saslOwners", .optionalText(\.security.initialTree.saslOwnersText),
@@ -96,15 +97,15 @@ extension ConfigurationKey {
             SessionSecretKeys.stepKey,
             .oneOf(
                 \.security.sessionSecret.stepText, SessionPasswords.Step.allCases.map(\.rawValue)),
-            "Whether the server only accepts passwords from that secret, also issues them, or requires them: `accept`, `issue` or `require`.",
+            "Whether the server should `accept`, also `issue`, or `require` session passwords derived from `sessionSecret.file`.",
             example: "accept", note: "Aviary's own key.")
         ConfigurationKey(
             SessionSecretKeys.otherFileKey, .optionalText(\.security.sessionSecret.otherFile),
-            "A second secret, whose passwords are only accepted, to [replace the first](tenants.md#replace-the-secret).",
+            "A second session secret, which is accepted while you [replace the first](tenants.md#replace-the-secret).",
             example: "/etc/aviary/session-secret-2", note: "Aviary's own key.")
         ConfigurationKey(
             "administrators", .family,
-            "The [administrators](access.md) besides the superusers: `digest`, `sasl` or `x509` identities, with semicolons.",
+            "The [administrators](access.md) besides the superusers: `digest`, `sasl` or `x509` identities, semicolon-separated.",
             example: "sasl:ops;x509:CN=ops,O=orders", note: "Aviary's own key.")
         ConfigurationKey(
             EnsembleSettings.blockedKey, .family,

@@ -9,31 +9,31 @@ extension ConfigurationKey {
             "Threads and buffers for clients.")
         ConfigurationKey(
             "netty.*", .none("Aviary chooses its threads and buffers itself"),
-            "The same for Netty.")
+            "Netty's threads and buffers.")
         ConfigurationKey(
             "commitProcessor.*", .none("requests do not pass from thread to thread"),
-            "Threads that carry requests out.")
+            "Threads that execute requests.")
         ConfigurationKey(
             "request_throttle_stall_time", .none("requests wait in their sockets"),
-            "How often the throttle looks again.")
+            "The request throttle's polling interval.")
         ConfigurationKey(
             "request_throttle_drop_stale", .none("requests wait in their sockets"),
-            "Whether requests of clients that are gone are dropped.")
+            "Whether disconnected clients' requests are dropped.")
         ConfigurationKey(
             "request_throttler.shutdownTimeout", .none("requests wait in their sockets"),
-            "How long the throttle may take to end.")
+            "The request throttle's shutdown timeout.")
         ConfigurationKey(
             "request_stale_latency_check", .none("requests wait in their sockets"),
             "Whether requests are dropped that waited too long.")
         ConfigurationKey(
             "request_stale_connection_check", .none("requests wait in their sockets"),
-            "Whether requests of clients that are gone are dropped.")
+            "Whether disconnected clients' requests are dropped.")
         ConfigurationKey(
             "flushDelay", .none("Aviary fsyncs all pending transactions at once"),
-            "How long the log waits for more before an fsync.")
+            "How long transactions are batched before an fsync.")
         ConfigurationKey(
             "maxWriteQueuePollTime", .none("Aviary fsyncs all pending transactions at once"),
-            "How long it waits for the next.")
+            "How long a batch waits for another transaction.")
         ConfigurationKey(
             "maxBatchSize", .none("Aviary fsyncs all pending transactions at once"),
             "The maximum number of transactions per fsync.")
@@ -45,25 +45,25 @@ extension ConfigurationKey {
             "How many lists of children are cached.")
         ConfigurationKey(
             "intBufferStartingSizeBytes", .none("Aviary chooses its buffers itself"),
-            "The size of a first buffer.")
+            "The initial size of a buffer.")
         ConfigurationKey(
             "watchManagerName", .none("Aviary has one way to keep watches"),
             "The class that keeps watches.")
         ConfigurationKey(
             "watcherCleanThreadsNum", .none("watches go with their connection"),
-            "Threads that remove watches of clients that are gone.")
+            "Threads that remove disconnected clients' watches.")
         ConfigurationKey(
             "watcherCleanThreshold", .none("watches go with their connection"),
-            "How many such clients they wait for.")
+            "How many disconnected clients trigger watch cleanup.")
         ConfigurationKey(
             "watcherCleanIntervalInSeconds", .none("watches go with their connection"),
-            "How long they wait.")
+            "The interval between watch cleanups.")
         ConfigurationKey(
             "maxInProcessingDeadWatchers", .none("watches go with their connection"),
-            "How many such clients there may be.")
+            "How many disconnected clients may await watch cleanup.")
         ConfigurationKey(
             "bitHashCacheSize", .none("Aviary has one way to keep watches"),
-            "A cache of the other class of watches.")
+            "The cache size of `WatchManagerOptimized`.")
         ConfigurationKey(
             "quorum.cnxn.threads.size", .none("Aviary chooses its threads itself"),
             "Threads that connect members.")
@@ -72,32 +72,34 @@ extension ConfigurationKey {
             "Whether addresses are tried before they are used.", default: "true")
         ConfigurationKey(
             "multiAddress.reachabilityCheckTimeoutMs", .none("all addresses are tried"),
-            "How long that may take.")
+            "The timeout for trying an address.")
         ConfigurationKey(
             "leader.nodelay", .none("small packets never wait", unless: "true"),
             "Whether a leader sets TCP_NODELAY.", default: "true")
         ConfigurationKey(
             "follower.nodelay", .none("small packets never wait", unless: "true"),
-            "Whether a follower does.", default: "true")
+            "Whether a follower sets TCP_NODELAY.", default: "true")
         ConfigurationKey(
             "leader.closeSocketAsync", .none("closing a socket never waits"),
-            "Whether a leader closes sockets in a thread of their own.")
+            "Whether a leader closes sockets asynchronously.")
         ConfigurationKey(
             "learner.closeSocketAsync", .none("closing a socket never waits"),
-            "Whether a follower does.")
+            "Whether a follower closes sockets asynchronously.")
         ConfigurationKey(
             "learner.asyncSending", .none("sending never waits"),
-            "Whether a follower sends in a thread of its own.")
+            "Whether a follower sends asynchronously.")
         ConfigurationKey(
             "leader.ackLoggingFrequency", .none("every acknowledgement is measured"),
             "How often the delay of an acknowledgement is measured.")
         ConfigurationKey(
             "follower.skipLearnerRequestToNextProcessor",
-            .none("requests do not pass from thread to thread"), "A path of requests in a follower."
+            .none("requests do not pass from thread to thread"),
+            "A shortcut in a follower's request pipeline."
         )
         ConfigurationKey(
             "forward_learner_requests_to_commit_processor_disabled",
-            .none("requests do not pass from thread to thread"), "A path of requests in a leader.")
+            .none("requests do not pass from thread to thread"),
+            "A shortcut in a leader's request pipeline.")
         ConfigurationKey(
             "messageTracker.*", .none("messages between members are not kept"),
             "Whether the last messages between members are kept for the log, and how many.")
