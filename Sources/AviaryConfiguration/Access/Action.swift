@@ -14,7 +14,7 @@ package enum Action: CaseIterable, Sendable {
         case whitelist = "anyone, if whitelisted"
         /// Anyone if there is no whitelist, or if it has the word.
         case unlessUnlisted =
-            "administrators; anyone, unless a whitelist lacks the four letter word"
+            "administrators; anyone if `hash` is whitelisted or no whitelist is set"
         /// Those who could open a session. ACLs apply.
         case clients = "clients and administrators"
         /// Anyone if the word is whitelisted; without a whitelist, callers on loopback.

@@ -188,7 +188,7 @@ class Sites(SiteCase):
         return standing in {
             "anyone": ("stranger", "client", "grantee", "administrator"),
             "anyone, if whitelisted": (),
-            "administrators; anyone, unless a whitelist lacks the four letter word": ("administrator",),
+            "administrators; anyone if `hash` is whitelisted or no whitelist is set": ("administrator",),
             "clients and administrators": ("client", "grantee", "administrator"),
             "administrators and monitors": ("administrator",),
             "administrators and grantees": ("grantee", "only a grantee", "administrator"),
