@@ -31,6 +31,11 @@ struct SearchTests {
         #expect(Simulator(seed: seed, searches: true).run().violation == nil)
     }
 
+    /// An observer enters an epoch that is never established, and the cut-off leader of the epoch before proposes it as a voter.
+    @Test func `an ensemble recovers although a proposed voter has the latest epoch`() {
+        #expect(Simulator(seed: 2_800_097_399, searches: true).run().violation == nil)
+    }
+
     @Test func `the same seed gives the same search`() {
         for seed in 0..<3 as Range<UInt64> {
             let first = Simulator(seed: seed, searches: true).run()

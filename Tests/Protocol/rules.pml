@@ -202,11 +202,11 @@
 #else
 #define outranks(m, l) (log[m] != log[l] && rank(m) > rank(l))
 #endif
-/* The exception: a voter that is only proposed may be ahead, if no quorum can have the proposal. Only a
+/* The exception: a voter that is only proposed may be ahead, if it lacks the proposal or no quorum can have it. Only a
    promise shows that a voter lacks it, since a voter that has not promised can still get it from the old leader. */
 #ifdef NEW_LIST
 #define lacksProposal(m, l) (condition(m) == COMPLETE && isNewer(proposal(history[l]), last(log[m])))
-#define counted(l) (promised[l] & ~(isQuorum(l, ~behind[l]) -> ahead[l] : 0))
+#define counted(l) (promised[l] & ~(isQuorum(l, ~behind[l]) -> (ahead[l] & ~behind[l]) : 0))
 #else
 #define counted(l) promised[l]
 #endif

@@ -225,6 +225,27 @@ struct RecoveryRuleTests {
         #expect(bench.savedSummary == nil)
     }
 
+    /// The members change from 1, 2, 3 to 2, 3, 4 at 5:7, and server 2 is down. One learner lacks that, and has entered epoch 6.
+    @Test(arguments: [(4, true), (1, false)] as [(Int64, Bool)])
+    func `a later epoch without the proposal stops a leader only on a current voter`(
+        server: Int64, isEstablished: Bool
+    ) {
+        let behind = LogSummary.complete(upTo: zxid(5, 6))
+        var summaries: [Int64: LogSummary] = [1: behind, 4: behind]
+        var bench = PeerBench(3, with: .complete()) {
+            $0.mayReconfigure = true
+            $0.proposedEnsemble = EnsembleConfiguration(voters: servers(2, 3, 4)).versioned(
+                zxid(5, 7))
+        }
+        bench.win(as: 3, with: summaries)
+
+        summaries[server]?.lineage.enter(6, nonce: 66, after: zxid(5, 6))
+        for id in [1, 4] as [Int64] { bench.introduce(id, summaries[id]) }
+        bench.step(.epochsSaved)
+        for id in [1, 4] as [Int64] { bench.promise(link: UInt64(id), summaries[id] ?? behind) }
+        #expect((bench.savedSummary != nil) == isEstablished)
+    }
+
     /// The voters have changed, and this leader would count quorums of the old list.
     @Test func `a leader turns away a learner with a newer member list`() {
         var bench = PeerBench.serving()

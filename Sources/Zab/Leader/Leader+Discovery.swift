@@ -82,10 +82,17 @@ extension Leader {
         let last = handlers[index].summary?.last ?? lastZxid
         // A learner may have entered an epoch before its leader did, but is not ahead if their logs
         // end at the same zxid.
-        let isAhead = last != initialZxid && (currentEpoch, last) > (initialEpoch, initialZxid)
+        let outranks = last != initialZxid && (currentEpoch, last) > (initialEpoch, initialZxid)
+
+        // A voter that is only proposed vouches for nothing before that proposal: the current voters do.
+        let isOnlyProposed = !durable.membership.mayLead(handlers[index].server)
+        let lacksProposal = durable.membership.proposed.map {
+            handlers[index].summary?.mayHaveLogged($0.version) == false
+        }
+        let isAhead = outranks && !(isOnlyProposed && lacksProposal == true)
         let responders = peers.summaries.filter { peers.votes[$0.key] != nil }
         let mayBeExempt =
-            !durable.membership.mayLead(handlers[index].server)
+            isOnlyProposed
             && rulesOutProposal(durable, by: responders.map { (id: $0.key, summary: $0.value) })
         if stage == .inviting, isFresh, isAhead, !mayBeExempt {
             establishment?.dissenters.insert(handlers[index].server)
