@@ -33,20 +33,17 @@ public struct LeaderLatch: Sendable {
         _ zk: ZooKeeper, at path: Path, id: String? = nil, layout: Layout = .latch,
         options: LockOptions = LockOptions()
     ) {
-        var options = options
-        options.data = id ?? options.data
-        queue = LockQueue(
-            zk, path, layout == .latch ? .latch : .mutex, layout == .kazoo ? .kazoo : .curator,
-            options)
+        let names: LockLayout = layout == .kazoo ? .kazoo : .curator
+        self.init(zk, at: path, id: id, layout: layout, names: names, options: options)
     }
 
     /// An election whose nodes are named for Curator's `LeaderLatch`, for kazoo's `Election`, or for both.
     package init(
-        _ zk: ZooKeeper, at path: Path, id: String?, names: LockLayout, options: LockOptions
+        _ zk: ZooKeeper, at path: Path, id: String?, layout: Layout = .latch, names: LockLayout, options: LockOptions
     ) {
         var options = options
         options.data = id ?? options.data
-        queue = LockQueue(zk, path, .latch, names, options)
+        queue = LockQueue(zk, path, layout == .latch ? .latch : .mutex, names, options)
     }
 
     /// Waits for leadership, runs `body` while this process leads, and resigns. Calling the method
