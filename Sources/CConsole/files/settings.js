@@ -47,8 +47,10 @@ export function settings(page, parameters, go) {
                 : 'None of the settings that were made has this in it. All shows the defaults too.'));
     }
 
+    // A key's description is Markdown, with links to pages that the console does not have.
+    const plain = (text) => text.replaceAll('`', '').replace(/\[([^\]]+)\]\([^)]+\)/g, '$1');
     const line = (row) => h('tr', {class: row.isDefault && 'dim'},
-        h('td', {}, h('div', {}, visible(row.key)), h('div', {class: 'dim'}, row.meaning.replaceAll('`', ''))),
+        h('td', {}, h('div', {}, visible(row.key)), h('div', {class: 'dim'}, plain(row.meaning))),
         h('td', {}, visible(row.value), row.unit && h('span', {class: 'dim'}, ` ${row.unit}`)), h('td', {class: 'dim'}, place(row)));
 
     async function read() {
