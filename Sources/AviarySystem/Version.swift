@@ -4,7 +4,7 @@ import CGlibc
 /// This build's version, and the ZooKeeper version it is compatible with.
 package enum AviaryVersion {
     /// Aviary's own version, also used for the package, the archive, the image and the chart.
-    package static let number = "2.0.0"
+    package static let number = "2.1.0"
     /// The ZooKeeper release whose protocol, file formats and responses Aviary is compatible with.
     package static let compatible = "3.10.0"
 }
