@@ -23,8 +23,7 @@ extension DoctorCheck {
             [unfinishedStep(of: members) ?? finishedStep(of: members)].compactMap(\.self))
     }
 
-    private static func misfit(_ odd: SessionSecrets, among majority: [SessionSecrets]) -> Found?
-    {
+    private static func misfit(_ odd: SessionSecrets, among majority: [SessionSecrets]) -> Found? {
         if let other = majority.first(where: { !odd.exchangesSessions(with: $0) }) {
             return (
                 .serious,

@@ -218,7 +218,8 @@ extension DoctorCheck {
         return recent.contains { $0.sum > maximumLatency * $0.count }
     }
 
-    private static let overload = ofValues("overload", requires: "outstanding_requests") { member, facts in
+    private static let overload = ofValues("overload", requires: "outstanding_requests") {
+        member, facts in
         let isBusy = { (look: MemberSample) in
             look.value("outstanding_requests") ?? 0 > maximumOutstanding
         }
@@ -231,7 +232,9 @@ extension DoctorCheck {
         )
     }
 
-    private static let descriptors = ofValues("descriptors", requires: "open_file_descriptor_count", "max_file_descriptor_count") { member, _ in
+    private static let descriptors = ofValues(
+        "descriptors", requires: "open_file_descriptor_count", "max_file_descriptor_count"
+    ) { member, _ in
         guard let open = member.now.value("open_file_descriptor_count"),
             let limit = member.now.value("max_file_descriptor_count"), limit > 0,
             open > 0.85 * limit
@@ -261,7 +264,9 @@ extension DoctorCheck {
     ]
 
     /// Skips Apache's servers, which do not report a memory limit.
-    private static let memory = ofValues("memory", requires: "memory_used_bytes", "memory_limit_bytes") { member, _ in
+    private static let memory = ofValues(
+        "memory", requires: "memory_used_bytes", "memory_limit_bytes"
+    ) { member, _ in
         guard let used = member.now.value("memory_used_bytes"),
             let limit = member.now.value("memory_limit_bytes"), limit > 0, used >= 0.6 * limit
         else { return nil }
@@ -286,7 +291,9 @@ extension DoctorCheck {
 
     /// Prefers the leader's values, because the leader reports the lowest limit of all voters, and
     /// a follower only its own.
-    private static let fullTree = ofValues("tree-full", requires: "memory_tree_bytes", "memory_tree_limit_bytes") { member, facts in
+    private static let fullTree = ofValues(
+        "tree-full", requires: "memory_tree_bytes", "memory_tree_limit_bytes"
+    ) { member, facts in
         let mode = member.now.mode
         guard mode == .leader || mode == .standalone || mode == .follower && facts.leader == nil,
             let used = member.now.value("memory_tree_bytes"),

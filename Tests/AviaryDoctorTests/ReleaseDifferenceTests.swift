@@ -28,7 +28,9 @@ struct ReleaseDifferenceTests {
         }
         facts.members[0].now.values?[key] = nil
 
-        let checks = DoctorCheck.all.filter { $0.name == "snapshots" || $0.requiredValues.contains(key) }
+        let checks = DoctorCheck.all.filter {
+            $0.name == "snapshots" || $0.requiredValues.contains(key)
+        }
         let diagnosis = Diagnosis(facts, checks)
         #expect(diagnosis.findings.map { $0.problem.hasPrefix("zk2:2181") } == [true])
         #expect(

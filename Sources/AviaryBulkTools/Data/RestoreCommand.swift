@@ -154,7 +154,8 @@ struct RestoreCommand: ParsableCommand {
             let advice = settings.subtree.map {
                 UndoAdvice(subtree: $0, sourceArgument: backup, source: chosen, progress: progress)
             }
-            var tree = try point.prepare(&restoration, from: chosen, snapshots: files, logs: logs, advice: advice)
+            var tree = try point.prepare(
+                &restoration, from: chosen, snapshots: files, logs: logs, advice: advice)
             let last = tree.lastProcessedZxid
             progress.finish()
             try point.warnIfStale(reached: last, snapshots: files, logs: logs)

@@ -33,7 +33,8 @@ struct RestorePoint: ParsableArguments {
     /// Builds the tree as of this point. If the subtree is missing there, or partly deleted, the
     /// error or a warning gives the command for the point before its deletion.
     func prepare(
-        _ restoration: inout Restoration, from source: RestoreSource, snapshots: borrowing ServerFiles,
+        _ restoration: inout Restoration, from source: RestoreSource,
+        snapshots: borrowing ServerFiles,
         logs: borrowing ServerFiles, advice: UndoAdvice?
     ) throws(StorageError) -> DataTree {
         let tree: DataTree

@@ -67,7 +67,8 @@ struct RestoreSource {
     /// Reads the tree at the target. The latest state must pass the checks of `data verify`, so that lost writes are not
     /// taken for the end of the data.
     func read(
-        with restoration: inout Restoration, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
+        with restoration: inout Restoration, _ files: borrowing ServerFiles,
+        _ logs: borrowing ServerFiles
     ) throws(StorageError) -> DataTree {
         guard target == .end else { return try restoration.prepare(snapshots: files, logs: logs) }
 

@@ -133,7 +133,8 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
         let logs = try chosen.history.logs(progress)
         let advice = UndoAdvice(
             subtree: subtree, sourceArgument: source, source: chosen, progress: progress)
-        let tree = try point.prepare(&restoration, from: chosen, snapshots: files, logs: logs, advice: advice)
+        let tree = try point.prepare(
+            &restoration, from: chosen, snapshots: files, logs: logs, advice: advice)
         progress.finish()
         try point.warnIfStale(reached: tree.lastProcessedZxid, snapshots: files, logs: logs)
         return tree.snapshot

@@ -265,7 +265,9 @@ struct WriteDryRun: Sendable {
             trials, request: { Trial.request($0.multi) },
             receive: { trial, outcome in
                 guard case .failure(let error) = outcome else { return }
-                if !Trial.hasPassed(trial.multi, failingWith: error) { try failed(trial.item, error) }
+                if !Trial.hasPassed(trial.multi, failingWith: error) {
+                    try failed(trial.item, error)
+                }
             })
     }
 

@@ -39,7 +39,8 @@ public struct LeaderLatch: Sendable {
 
     /// An election whose nodes are named for Curator's `LeaderLatch`, for kazoo's `Election`, or for both.
     package init(
-        _ zk: ZooKeeper, at path: Path, id: String?, layout: Layout = .latch, names: LockLayout, options: LockOptions
+        _ zk: ZooKeeper, at path: Path, id: String?, layout: Layout = .latch, names: LockLayout,
+        options: LockOptions
     ) {
         var options = options
         options.data = id ?? options.data

@@ -165,7 +165,7 @@ extension DiskThreads {
 
     private func quarantine() throws(StorageError) {
         let replaced = try snapshots.withLock { store throws(StorageError) in
-            try member.withLock { member throws(StorageError) in 
+            try member.withLock { member throws(StorageError) in
                 try member?.state.quarantine(in: &store)
             }
         }
@@ -234,7 +234,8 @@ extension DiskThreads {
             guard case .active = state else { return }
             let reader = self.member.withLock { $0?.catchUp }
             do throws(StorageError) {
-                answer(try reader?.read(range, at: cursor, limitBytes: limitBytes) ?? .finished(nil))
+                answer(
+                    try reader?.read(range, at: cursor, limitBytes: limitBytes) ?? .finished(nil))
             } catch {
                 self.logger.error(
                     "cannot read the log for a learner; sending a snapshot instead",

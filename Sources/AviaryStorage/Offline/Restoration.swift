@@ -82,7 +82,8 @@ package struct Restoration: Sendable {
         if start.hasTornBatch {
             throw StorageError(
                 .corrupt,
-                "the last batch in this member's log is torn, and may have been acknowledged; use another member's data")
+                "the last batch in this member's log is torn, and may have been acknowledged; use another member's data"
+            )
         }
         recovery = start
         recovery.removeOrphans(from: &tree)

@@ -26,7 +26,9 @@ struct TrustStore: Sendable {
     }()
 
     private init(_ certificates: [TLSCertificate], _ path: String, notices: [String] = []) {
-        self.certificates = certificates.uniqued().sorted { $0.fields.not_after > $1.fields.not_after }
+        self.certificates = certificates.uniqued().sorted {
+            $0.fields.not_after > $1.fields.not_after
+        }
         self.path = path
         self.notices = notices
         bySubject = Dictionary(grouping: self.certificates) { $0.fields.subject_hash }

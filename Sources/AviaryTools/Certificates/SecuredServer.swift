@@ -78,7 +78,8 @@ struct ServerNames {
         var names: [[String]] = []
         for (index, part) in text.split(separator: ",").enumerated() {
             let words = part.split(separator: "=").map { String($0).trimmed }
-            if words.contains(where: { !Self.fitsCertificate($0) || SecuredEnsemble.isReserved($0) }) {
+            if words.contains(where: { !Self.fitsCertificate($0) || SecuredEnsemble.isReserved($0) }
+            ) {
                 // The text is not repeated, since it may have a password.
                 throw UsageError(
                     "server \(index + 1) of the list is not a host or an address; write --servers as in "

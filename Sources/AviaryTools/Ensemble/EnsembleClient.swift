@@ -103,7 +103,9 @@ struct EnsembleClient: Sendable {
     func withSession<Result: Sendable>(
         _ body: (ZooKeeper) async throws -> Result
     ) async throws -> Result {
-        try await Retry.repeating(while: Self.isTransient) { try await currentOptions().withSession(body) }
+        try await Retry.repeating(while: Self.isTransient) {
+            try await currentOptions().withSession(body)
+        }
     }
 
     /// Prefers the servers that the operator named. The others may reject the superuser's login,
