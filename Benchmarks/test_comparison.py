@@ -112,7 +112,7 @@ class Page(unittest.TestCase):
         pictures = re.findall(r'!\[.*?\]\((.*?)\)', text)
         appendix = self.files()['tables.md'].decode()
         for unit in set(UNITS) - {'headline'}:
-            self.assertTrue(f'<!-- bench:{unit} ' in text or f'## {unit}\n' in appendix, unit)
+            self.assertTrue(f'<!-- bench:{unit} ' in text or f'<a id="{unit}">' in appendix, unit)
         pictures += [f'benchmarks/{name}' for name in re.findall(r'!\[.*?\]\((.*?)\)', appendix)]
         self.assertEqual(18, len(pictures))
         for picture in pictures:

@@ -9,7 +9,7 @@ import re
 from .. import results
 from ..sections import UNITS
 from . import (connections, etcd, failover, gaps, large_machine, machine, memory, neighbours, overview, paper,
-               quiet_site, reads, site, start, ten_million, tls, workloads)
+               quiet_site, reads, site, start, ten_million, titles, tls, workloads)
 from .tables import NOT_MEASURED
 
 PARTS = {
@@ -71,9 +71,9 @@ def write(out, docs):
         text = f.read()
     documents = {unit: results.load(out, unit) for unit in UNITS}
     plots = Plots(os.path.join(out, 'benchmarks'))
-    appendix = ['# Benchmark tables', 'These add to the [summary](../benchmarks.md), and share its method. '
-                '[Further benchmarks](../../Benchmarks/README.md) explains each workload. Compare times only '
-                'within a section, because the [versions](#runs) and the machines differ.']
+    appendix = ['# Benchmark tables', 'These tables add to the [summary](../benchmarks.md), and share its method. '
+                '[Further benchmarks](../../Benchmarks/README.md) explains each workload. **×** is Aviary\'s figure divided by '
+                'the other server\'s. Compare times only within a section, because each is a [run](#runs) of its own.']
     for unit, document in documents.items():
         if unit == 'headline':  # Its figures are the summary.
             continue
@@ -83,16 +83,16 @@ def write(out, docs):
             continue
         if f'<!-- bench:{unit} ' not in text:
             if document:
-                appendix += [f'## {unit}', content.replace('](benchmarks/', '](')]
+                appendix += [titles.heading(unit), content.replace('](benchmarks/', '](')]
             continue
         if document and unit in IN_APPENDIX:
-            appendix += [f'## {unit}', part(document, Plots(), machine.warning)]
+            appendix += [titles.heading(unit), part(document, Plots(), machine.warning)]
             introduction, *rest = content.split('\n\n')
             images = [paragraph for paragraph in rest if paragraph.startswith('![')]
             content = '\n\n'.join([introduction, *images, f'[All figures]({APPENDIX}#{unit})'])
         text = replace(text, unit, content)
     measured = [d for d in documents.values() if d]
-    appendix += ['## runs', machine.runs(measured)]
+    appendix += ['## Runs', machine.runs(measured)]
     text = replace(text, 'machine', machine.part(measured))
     note = overview.FROM_SECTIONS
     if headline := documents['headline']:

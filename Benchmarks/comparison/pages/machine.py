@@ -1,6 +1,7 @@
 """What was measured, and where."""
 from .. import steal
 from .tables import MISSING, NOT_MEASURED, release, table
+from .titles import title
 
 
 def part(documents):
@@ -8,11 +9,11 @@ def part(documents):
         return NOT_MEASURED
     machines = {}
     for document in documents:
-        machines.setdefault(describe(document), []).append(document['unit'])
-    versions = ', '.join(dict.fromkeys(each for document in documents for each in releases(document)))
+        machines.setdefault(describe(document), []).append(title(document['unit']))
+    versions = 'The [tables](benchmarks/tables.md#runs) list the versions that were measured.'
     if len(machines) == 1:
-        return f'{versions}. {next(iter(machines))}'
-    return f'{versions}.\n\n' + '\n'.join(f'- {", ".join(units)}: {text}' for text, units in machines.items())
+        return f'The machine: {next(iter(machines))} {versions}'
+    return f'{versions} The machines:\n\n' + '\n'.join(f'- {"; ".join(names)}: {text}' for text, names in machines.items())
 
 
 def releases(document):
@@ -21,7 +22,7 @@ def releases(document):
 
 def runs(documents):
     """Units can be measured singly, so each has its own versions and date."""
-    rows = [[d['unit'], ' and '.join(releases(d)), d.get('date', MISSING),
+    rows = [[title(d['unit']), ' and '.join(releases(d)), d.get('date', MISSING),
              MISSING if d.get('steal') is None else f'{100 * d["steal"]:.1f} %'] for d in documents]
     return table(['section', 'versions', 'date', 'CPU steal'], rows)
 
