@@ -1,3 +1,4 @@
+import AviaryWire
 import CCertificates
 import NIOCore
 import NIOSSL

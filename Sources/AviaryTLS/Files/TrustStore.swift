@@ -1,3 +1,4 @@
+import AviaryWire
 import CCertificates
 
 /// The trusted certificates: CAs, and pinned peer certificates.

@@ -1,3 +1,4 @@
+import AviaryWire
 import CCertificates
 
 #if canImport(FoundationEssentials)

@@ -4,6 +4,7 @@ import AviaryIssuing
 import AviarySystem
 import AviaryTLS
 import AviaryText
+import AviaryWire
 
 struct ListCertificatesCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

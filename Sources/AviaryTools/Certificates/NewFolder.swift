@@ -1,6 +1,7 @@
 import AviaryCommandLine
 import AviaryStorage
 import AviarySystem
+import AviaryWire
 
 /// A directory that is created atomically, with all its files.
 struct NewFolder {

@@ -4,6 +4,7 @@ import AviaryCommandLine
 import AviaryIssuing
 import AviarySystem
 import AviaryTLS
+import AviaryWire
 
 struct RenewCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -3,6 +3,7 @@ import AviaryCommandLine
 import AviaryIssuing
 import AviaryTLS
 import AviaryText
+import AviaryWire
 
 struct RevokeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

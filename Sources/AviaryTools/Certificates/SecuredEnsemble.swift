@@ -3,6 +3,7 @@ import AviaryIssuing
 import AviaryStorage
 import AviarySystem
 import AviaryTLS
+import AviaryWire
 
 /// A directory that `aviary init` has made: the keys of the CAs, and a folder for each server and each client.
 struct SecuredEnsemble {

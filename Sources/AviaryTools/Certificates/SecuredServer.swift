@@ -1,6 +1,7 @@
 import AviaryCommandLine
 import AviaryConfiguration
 import AviaryTLS
+import AviaryWire
 import Zab
 
 /// A server that `aviary init` configures, or issues certificates for.
