@@ -37,7 +37,8 @@ extension DoctorCheck {
             ? .lacking("mntr") : .nothing
     }
 
-    private static let snapshots = ofValues("snapshots", requires: "snapshot_failed") { member, _ in
+    private static let snapshots = ofValues("snapshots", requires: ["snapshot_failed"]) {
+        member, _ in
         guard member.now.value("snapshot_failed") == 1 else { return nil }
         return (
             .soon,

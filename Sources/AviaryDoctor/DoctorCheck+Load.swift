@@ -115,7 +115,7 @@ extension DoctorCheck {
 
     private static let maximumWatches = 500_000.0
 
-    private static let watches = ofValues("watches", requires: "watch_count") { member, _ in
+    private static let watches = ofValues("watches", requires: ["watch_count"]) { member, _ in
         guard let count = member.now.value("watch_count"), count > maximumWatches else {
             return nil
         }
@@ -218,7 +218,7 @@ extension DoctorCheck {
         return recent.contains { $0.sum > maximumLatency * $0.count }
     }
 
-    private static let overload = ofValues("overload", requires: "outstanding_requests") {
+    private static let overload = ofValues("overload", requires: ["outstanding_requests"]) {
         member, facts in
         let isBusy = { (look: MemberSample) in
             look.value("outstanding_requests") ?? 0 > maximumOutstanding
@@ -233,7 +233,7 @@ extension DoctorCheck {
     }
 
     private static let descriptors = ofValues(
-        "descriptors", requires: "open_file_descriptor_count", "max_file_descriptor_count"
+        "descriptors", requires: ["open_file_descriptor_count", "max_file_descriptor_count"]
     ) { member, _ in
         guard let open = member.now.value("open_file_descriptor_count"),
             let limit = member.now.value("max_file_descriptor_count"), limit > 0,
@@ -265,7 +265,7 @@ extension DoctorCheck {
 
     /// Skips Apache's servers, which do not report a memory limit.
     private static let memory = ofValues(
-        "memory", requires: "memory_used_bytes", "memory_limit_bytes"
+        "memory", requires: ["memory_used_bytes", "memory_limit_bytes"]
     ) { member, _ in
         guard let used = member.now.value("memory_used_bytes"),
             let limit = member.now.value("memory_limit_bytes"), limit > 0, used >= 0.6 * limit
@@ -292,7 +292,7 @@ extension DoctorCheck {
     /// Prefers the leader's values, because the leader reports the lowest limit of all voters, and
     /// a follower only its own.
     private static let fullTree = ofValues(
-        "tree-full", requires: "memory_tree_bytes", "memory_tree_limit_bytes"
+        "tree-full", requires: ["memory_tree_bytes", "memory_tree_limit_bytes"]
     ) { member, facts in
         let mode = member.now.mode
         guard mode == .leader || mode == .standalone || mode == .follower && facts.leader == nil,

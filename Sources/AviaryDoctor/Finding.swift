@@ -114,7 +114,7 @@ extension DoctorCheck {
     /// Creates a check that examines each member's `mntr` values separately.
     /// `find` returns nil if nothing is wrong.
     static func ofValues(
-        _ name: String, requires values: String...,
+        _ name: String, requires values: [String] = [],
         _ find:
             @escaping @Sendable (MemberFacts, EnsembleFacts) -> (
                 Finding.Severity, problem: String, advice: String
