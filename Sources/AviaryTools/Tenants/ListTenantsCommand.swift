@@ -72,8 +72,8 @@ struct ListTenantsCommand: AsyncParsableCommand {
             return use
         }
         let others = clientsOfInit().filter { name, identity in
-            !seen.contains(name.key) && !blocked.contains(identity.settingText)
-                && !tenants.contains { $0.identity == identity }
+            !blocked.contains(identity.settingText)
+                && !tenants.contains { $0.name == name.key || $0.identity == identity }
         }
         let uses = await (counted + others.map(TenantUse.init)).concurrentMap {
             await $0.addingQuota(editor.zk)
