@@ -60,13 +60,23 @@ struct ServerTexts {
         # The administrator's certificate may download a copy of all data, with aviary backup.
         networkBackup.enabled=true
 
-        # For Apache, which would otherwise give copies of all data to everybody on this machine. With Aviary alone,
-        # take the last two lines out: administrators can then copy and restore the tree.
+        # Apache needs this key for secureClientPort. Aviary ignores it.
         serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory
-        admin.snapshot.enabled=false
-        admin.restore.enabled=false
-
+        \(snapshotCommands)
         """
+    }
+
+    /// Turns the admin server's `snapshot` and `restore` off wherever Apache may read the file.
+    private var snapshotCommands: String {
+        if isIsolated { return "" }
+        return """
+
+            # For Apache, which would otherwise give copies of all data to everybody on this machine. With Aviary alone,
+            # take these two lines out: administrators can then copy and restore the tree.
+            admin.snapshot.enabled=false
+            admin.restore.enabled=false
+
+            """
     }
 
     /// The admin server's settings. The default port is omitted, because a port conflict fails

@@ -420,7 +420,7 @@ class Starting(InitCase):
 
     @needs_kazoo
     def test_network_backups_follow_the_snapshot_switch_unless_they_have_their_own(self):
-        folder = self.init()
+        folder = self.init('--no-isolated')
         configuration = folder / 'localhost/zoo.cfg'
         for status, out in ((0, 'allowed'), (2, 'refused')):
             server = self.serve(configuration)

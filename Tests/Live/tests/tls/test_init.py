@@ -284,6 +284,22 @@ class Serving(InitCase):
         self.assertTrue(account['superuser'])
         self.assertEqual(200, pages.ask('/api/node?path=/', headers=cookie)[0])
 
+    def test_snapshots_over_http_are_off_only_where_apache_may_read_the_file(self):
+        for name, words, status in (('isolated', (), 200), ('shared', ('--no-isolated',), 503)):
+            with self.subTest(name):
+                folder = self.init(*words, name=name)
+                configuration = folder / 'localhost' / 'zoo.cfg'
+                self.assertEqual(status == 503, 'admin.restore.enabled=false' in configuration.read_text())
+                pages = admin.Admin(harness.free_port())
+                with open(configuration, 'a', encoding='utf-8') as file:
+                    file.write(f'admin.serverPort={pages.port}\n')
+                self.serve(configuration)
+                self.wait_until_serving(configuration)
+                password = (folder / 'clients' / 'admin' / 'password.txt').read_text().strip()
+                credentials = {'Authorization': f'digest super:{password}'}
+                self.assertEqual(401, pages.exchange('/commands/snapshot', 'GET', {})[0])
+                self.assertEqual(status, pages.exchange('/commands/snapshot', 'GET', credentials)[0])
+
     @needs_kazoo
     def test_three_members_serve_a_client_at_each(self):
         folder = self.init('--servers', ','.join(THREE), '--clients', 'app')
