@@ -142,6 +142,15 @@ class TornBatch(Case):
         self.start(self.intact)
         self.assert_all_have(self.early | self.late)
 
+    def test_only_the_whole_log_is_restored_as_the_latest_state(self):
+        torn, restored = self.torn[0], self.intact.directory / "restored"
+        for source in (torn.configuration,), (torn.data, "--log-dir", torn.logs):
+            self.assertIn("--to-zxid", self.refusal(1, "restore", *source, restored))
+            self.assertFalse(restored.exists())
+
+        self.aviary("restore", self.intact.configuration, restored)
+        self.assertIn(b"/late19", next(restored.glob("version-2/snapshot.*")).read_bytes())
+
     def test_torn_voters_go_on_if_the_other_stays_away(self):
         self.assertLessEqual(self.early, self.start(*self.torn)[0].nodes())
 
