@@ -6,6 +6,7 @@ use_directory_urls: false
 hooks: [Scripts/support/site_hooks.py]
 exclude_docs: /benchmarks/*.json
 extra_css: [assets/site.css]
+extra_javascript: [assets/site.js]
 not_in_nav: |
   /repository/Design/0*.md
 
@@ -20,6 +21,7 @@ validation:
   anchors: warn
 
 markdown_extensions:
+  - def_list
   - toc:
       permalink: true
   - pymdownx.superfences:
@@ -28,7 +30,7 @@ markdown_extensions:
           class: mermaid
           format: !!python/name:pymdownx.superfences.fence_code_format
 
-# The hooks add the pages below repository/.
+# The hooks add the pages below repository/, and replace the entry Commands with a page for each command.
 nav:
   - README.md
   - Overview: repository/README.md
@@ -42,27 +44,27 @@ nav:
       - guarantees.md
       - concepts/glossary.md
   - Operating:
-      - operate.md
       - sizing.md
       - install.md
-      - kubernetes.md
-      - ansible.md
       - ensemble.md
+      - ansible.md
+      - kubernetes.md
       - security.md
       - access.md
       - tenants.md
       - applications.md
       - monitor.md
       - backup.md
-      - changes.md
       - migrate.md
       - upgrade.md
+      - operate.md
   - Reference:
       - configuration.md
       - metrics.md
       - checks.md
       - shell.md
       - locks.md
+      - changes.md
       - data-directory.md
       - client.md
       - compatibility.md
@@ -72,7 +74,8 @@ nav:
       - repository/Benchmarks/README.md
       - repository/Benchmarks/Features.md
       - repository/CHANGELOG.md
-      - repository/SECURITY.md
+      - Security policy: repository/SECURITY.md
+  - Commands: commands/index.md
   - Swift libraries:
       - Client:
           - repository/Sources/AviaryClient/AviaryClient.docc/AviaryClient.md

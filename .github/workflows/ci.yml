@@ -32,6 +32,8 @@ jobs:
           - Scripts/test --group simulations
     env:
       AVIARY_STRICT: "1"
+      # For Scripts/site, which the group `manual` runs.
+      AVIARY_SOURCE_URL: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.sha }}
     container:
       image: swift:6.3.1-bookworm
       # The live tests create network namespaces, and leave orphans for an init process to reap.
@@ -53,15 +55,3 @@ jobs:
           name: test-logs-${{ strategy.job-index }}
           path: .build/test-logs
           include-hidden-files: true
-
-  site:
-    name: mkdocs build --strict
-    runs-on: ubuntu-24.04
-    timeout-minutes: 10
-    steps:
-      - uses: actions/checkout@v7
-        with:
-          persist-credentials: false
-      - run: Scripts/site
-        env:
-          AVIARY_SOURCE_URL: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.sha }}

@@ -1,5 +1,7 @@
-"""MkDocs hooks that adapt the pages, which are written to be read in the repository."""
+"""MkDocs hooks that add the command reference, and adapt the pages that are written to be read in the repository."""
 
+import functools
+import json
 import os
 import pathlib
 import posixpath
@@ -8,6 +10,9 @@ from typing import Any
 
 from mkdocs.structure.files import File  # type: ignore[import-not-found]
 from mkdocs.utils import get_relative_url  # type: ignore[import-not-found]
+
+import command_pages
+import site_layout
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 # The pages outside docs/ that the site includes. They keep their paths, below this folder.
@@ -21,23 +26,37 @@ SOURCE_URL = os.environ.get("AVIARY_SOURCE_URL", "").rstrip("/")
 # Without this file, the theme has the browser download Mermaid.
 MERMAID = os.environ.get("AVIARY_MERMAID")
 MERMAID_URL = "assets/mermaid.min.js"
-# The theme would break the names of alerts and keys in the middle of a word.
-STYLE = ".md-typeset td code { word-break: normal; }"
+ASSETS = ("site.css", "site.js")
+# The entry of mkdocs.yml's sidebar that stands for all pages of the command reference.
+COMMANDS_INDEX = command_pages.FOLDER + command_pages.INDEX
+
+
+@functools.cache
+def commands() -> command_pages.Reference:
+    """Scripts/site sets AVIARY_BIN."""
+    return command_pages.reference(pathlib.Path(os.environ["AVIARY_BIN"], "aviary"))
 
 
 def title(markdown: str) -> str:
     return markdown.splitlines()[0].removeprefix("# ")
 
 
+def on_config(config: Any) -> None:
+    config.nav[config.nav.index({"Commands": COMMANDS_INDEX})] = {"Commands": commands().sidebar}
+
+
 def on_files(files: Any, config: Any) -> None:
-    """Adds the included pages, Mermaid, and an index of the decisions in place of the listing of their folder."""
+    """Adds the included pages, the commands, Mermaid, and an index of the decisions in place of their folder."""
     index = "# Decisions\n\n"
     for decision in sorted(ROOT.glob("Design/*.md")):
         index += f"- [{title(decision.read_text())}]({decision.name})\n"
     files.append(File.generated(config, DECISIONS_INDEX, content=index))
     for path in sorted(INCLUDED):
         files.append(File.generated(config, INCLUDED_FOLDER + path, abs_src_path=str(ROOT / path)))
-    files.append(File.generated(config, "assets/site.css", content=STYLE))
+    for path, markdown in commands().pages.items():
+        files.append(File.generated(config, path, content=markdown))
+    for name in ASSETS:
+        files.append(File.generated(config, f"assets/{name}", abs_src_path=str(ROOT / "Scripts/support" / name)))
     if MERMAID:
         files.append(File.generated(config, MERMAID_URL, abs_src_path=MERMAID))
 
@@ -78,10 +97,29 @@ def on_page_markdown(markdown: str, page: Any, **_: object) -> str:
         markdown = without_docc(markdown, ROOT / folder)
     # Unlike GitHub's Markdown, Python's needs a blank line where a comment ends a table.
     markdown = re.sub(r"(?ms)^<!--.*?-->$", "", markdown)
-    return re.sub(r"\[([^][]*)\]\((?!\w+:)([^)#\s]+)([^)\s]*)\)", rewrite, markdown)
+    markdown = re.sub(r"\[([^][]*)\]\((?!\w+:)([^)#\s]+)([^)\s]*)\)", rewrite, markdown)
+    # In the repository, the index has no page to link to.
+    if uri == "README.md":
+        markdown = markdown.replace("*command reference*", f"[command reference]({COMMANDS_INDEX})")
+    return markdown
 
 
 def on_page_content(html: str, page: Any, **_: object) -> str:
     if MERMAID and 'class="mermaid"' in html:
         return f'{html}<script src="{get_relative_url(MERMAID_URL, page.url)}"></script>'
     return html
+
+
+def on_post_page(output: str, **_: object) -> str:
+    """Runs after the search has indexed the page, so that names stay whole there."""
+    return site_layout.fitted(output)
+
+
+def on_post_build(config: Any) -> None:
+    """Adds each section's options to the search index as single words, which site.js asks for."""
+    path = pathlib.Path(config.site_dir, "search/search_index.json")
+    index = json.loads(path.read_text(encoding="utf-8"))
+    for section in index["docs"]:
+        if options := dict.fromkeys(re.findall(r"(?<![\w-])--[a-z][\w-]*", section["text"])):
+            section["text"] += "<p> " + " ".join(options).replace("-", "\N{NON-BREAKING HYPHEN}") + " </p>"
+    path.write_text(json.dumps(index, separators=(",", ":")), encoding="utf-8")
