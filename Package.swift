@@ -365,6 +365,12 @@ for target in package.targets {
     }
 }
 
+// Set by Scripts/build, whose folder this package shares with the examples. SwiftPM resolves only what a dependency's products need,
+// so a build of the examples would otherwise delete the programs' packages, and the next build would compile them again.
+if Context.environment["AVIARY_SHARED_BUILD"] != nil {
+    package.products += ["aviary", "aviary-server"].map { .executable(name: $0, targets: [$0]) }
+}
+
 // The plugin is for those who make the documentation; nobody else has to fetch it.
 if Context.environment["AVIARY_DOCS"] != nil {
     package.dependencies.append(
