@@ -106,7 +106,7 @@ struct ClientTexts {
         return """
 
             It can create nodes only below `\(subtree)`, so the connect strings above have that node as their chroot. In a
-            client without chroots, such as Go's, begin each path with it instead.
+            client without chroots, such as Go's, and with `aviary`'s `--client-dir`, begin each path with it instead.
 
             """
     }

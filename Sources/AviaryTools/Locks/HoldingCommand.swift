@@ -181,7 +181,8 @@ struct HoldingRun: Sendable {
             )
         case let error as ClientError where error.refusal == .noAuth:
             (message, status) = (
-                "the ACL of \(path.shown) or of its parent does not allow it; log in with --auth or AVIARY_AUTH, or with --sasl-user",
+                "the ACL of \(path.shown) or of its parent does not allow it. A tenant's paths begin with its subtree, as in "
+                    + "/NAME\(path.shown). Other clients log in with --auth or AVIARY_AUTH, or with --sasl-user",
                 Status.lost
             )
         case let error as ClientError: (message, status) = (error.message, Status.lost)

@@ -73,6 +73,15 @@ class OneServer(LimitedCase):
         certificates = [(folder / f"{name}.pem").read_text() for folder in (old_folder, self.orders / "clients" / name)]
         self.assertNotEqual(*certificates)
 
+    def test_a_lock_outside_the_subtree_advises_a_path_that_works(self):
+        self.start(count=1)
+        lock = ("lock", "--client-dir", self.orders / "clients/app", "--server", self.members[0].secure_hosts)
+        refused = self.run_tool(*lock, "/locks/n", "--", "true")
+        self.assertEqual(125, refused.returncode)
+
+        advised = re.search(r"/NAME/[\w/]+", refused.stderr)[0].replace("NAME", "app")
+        self.ends(0, *lock, advised, "--", "true")
+
     def test_close_needs_the_application_and_changes_only_the_default_acl(self):
         self.start(count=1)
         own = [(1, "world", "anyone"), *owned_by("jobs")]
