@@ -47,7 +47,8 @@ def compiled_for(product: str, manifest: Manifest) -> set[str]:
     dependencies = {target["name"]: target["dependencies"] for target in manifest["targets"]}
     pending = [name for each in manifest["products"] if each["name"] == product for name in each["targets"]]
     # SwiftPM makes a product of each executable target.
-    pending += [each["name"] for each in manifest["targets"] if each["name"] == product and each["type"] == "executable"]
+    if any(each["name"] == product and each["type"] == "executable" for each in manifest["targets"]):
+        pending.append(product)
     if not pending:
         raise LookupError(f"Package.swift has no product {product}")
 
