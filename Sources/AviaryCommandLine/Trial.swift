@@ -22,17 +22,15 @@ package enum Trial {
     }
 
     /// - Throws: the error that the writes would get.
-    package static func run(on zk: ZooKeeper, _ writes: Multi) async throws(ClientError) {
+    package static func run(on zk: ZooKeeper, _ add: (inout Multi) -> Void)
+        async throws(ClientError)
+    {
+        var writes = Multi()
+        add(&writes)
         do {
             _ = try await zk.submit(request(writes)).value
         } catch {
             guard hasPassed(writes, failingWith: error) else { throw error }
         }
-    }
-
-    package static func run(on zk: ZooKeeper, setting path: Path) async throws(ClientError) {
-        var write = Multi()
-        write.setData(path, [])
-        try await run(on: zk, write)
     }
 }

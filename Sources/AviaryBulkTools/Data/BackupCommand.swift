@@ -64,9 +64,7 @@ struct BackupCommand: AsyncParsableCommand {
         completion: .directory)
     var dataDir: String?
 
-    @Option(
-        help: ArgumentHelp("The dataLogDir of zoo.cfg, if it has one.", valueName: "directory"),
-        completion: .directory)
+    @Option(help: .logDirectory, completion: .directory)
     var logDir: String?
 
     @Flag(help: "Copy every snapshot and log, not only the newest.")

@@ -47,9 +47,7 @@ struct VerifyDataCommand: ParsableCommand {
     @Argument(help: "The dataDir, or the zoo.cfg that names it.", completion: .file())
     var dataDir: String
 
-    @Option(
-        help: ArgumentHelp("The dataLogDir of zoo.cfg, if it has one.", valueName: "directory"),
-        completion: .directory)
+    @Option(help: .logDirectory, completion: .directory)
     var logDir: String?
 
     @Flag(help: "Exit with 1 if there is no data, even if a zoo.cfg is named.")

@@ -74,6 +74,12 @@ extension Recovery.Settings {
 
 // MARK: - Arguments
 
+extension ArgumentHelp {
+    static var logDirectory: Self {
+        ArgumentHelp("The dataLogDir of zoo.cfg, if it has one.", valueName: "directory")
+    }
+}
+
 /// A zxid or a session id: a decimal number, a hexadecimal one with `0x` or with letters, or a file's name.
 struct IDArgument: ExpressibleByArgument {
     let value: Int64

@@ -38,9 +38,7 @@ struct RepairCommand: ParsableCommand {
     @Argument(help: "The server's zoo.cfg, or its dataDir.", completion: .file())
     var server: String
 
-    @Option(
-        help: ArgumentHelp("The dataLogDir of zoo.cfg, if it has one.", valueName: "directory"),
-        completion: .directory)
+    @Option(help: .logDirectory, completion: .directory)
     var logDir: String?
 
     @Flag(help: "Print what would be discarded, and change nothing.")
@@ -108,13 +106,7 @@ struct RepairCommand: ParsableCommand {
     /// The server's complaint about its newest log; nil if that exists.
     private func lostLog(_ directories: ServerDirectories) throws(StorageError) -> StorageError? {
         if !directories.isLogDirStated { try directories.requireLog() }
-        do throws(StorageError) {
-            try directories.requireNewestLog()
-            return nil
-        } catch {
-            guard error.isDamage else { throw error }
-            return error
-        }
+        return try damage(foundBy: directories.requireNewestLog)
     }
 
     /// Why a server would not start; nil if it would.
@@ -124,8 +116,14 @@ struct RepairCommand: ParsableCommand {
     ) throws(StorageError) -> StorageError? {
         try directories.configuration?.checkForBackup()
         var start = StartupDryRun(directories.configuration)
+        return try damage { () throws(StorageError) in _ = try start.run(files, logs) }
+    }
+
+    private func damage(foundBy check: () throws(StorageError) -> Void) throws(StorageError)
+        -> StorageError?
+    {
         do throws(StorageError) {
-            _ = try start.run(files, logs)
+            try check()
             return nil
         } catch {
             guard error.isDamage else { throw error }

@@ -143,22 +143,15 @@ struct RestoreCommand: ParsableCommand {
         do throws(StorageError) {
             let server = try RestoredDirectory.emptyTarget(newDir)
             let target = RestoredDirectory(dataDir: server.dataDir)
-            let source = try ServerDirectories(source: backup, logDir: point.logDir)
-            let chosen = try RestoreSource(point.target, in: source, progress)
+            let chosen = try RestoreSource(backup, at: point, progress)
             let current = try chosen.current.snapshots(progress)
             let files = try chosen.history.snapshots(progress)
             let logs = try chosen.history.logs(progress)
             var settings = try settings()
             settings.target = chosen.target
             var restoration = Restoration(settings)
-            let advice = settings.subtree.map {
-                UndoAdvice(subtree: $0, sourceArgument: backup, source: chosen, progress: progress)
-            }
-            var tree = try point.prepare(
-                &restoration, from: chosen, snapshots: files, logs: logs, advice: advice)
+            var tree = try chosen.prepare(&restoration, subtree: settings.subtree)
             let last = tree.lastProcessedZxid
-            progress.finish()
-            try point.warnIfStale(reached: last, snapshots: files, logs: logs)
             let time = try LogCursor.time(of: last, in: logs)
             // Clients may have seen either history.
             let epoch =
@@ -168,7 +161,8 @@ struct RestoreCommand: ParsableCommand {
                     target.chooseEpoch(named: epoch, files, logs),
                     target.chooseEpoch(named: epoch, current, chosen.current.logs(progress)))
             if let epoch { tree.beginEpoch(epoch) }
-            let members = try members(of: server, source, current, logged: tree.loggedMembers)
+            let members = try members(
+                of: server, chosen.directories, current, logged: tree.loggedMembers)
             let epochs =
                 dryRun
                 ? try Restoration.epochFiles(epoch: epoch, epochsFrom: files)

@@ -10,7 +10,11 @@ import AviaryWire
 struct RestoreSource {
     private typealias Candidate = (history: SourceHistory, zxids: [Zxid], times: RestorableTimes)
 
-    private let directories: ServerDirectories
+    /// The backup, `zoo.cfg` or `dataDir`, as the command line names it.
+    let argument: String
+    let directories: ServerDirectories
+    let progress: Progress
+    private let point: Restoration.Target
     /// Newest first.
     private let histories: [SourceHistory]
     private(set) var history: SourceHistory
@@ -23,20 +27,20 @@ struct RestoreSource {
     ///
     /// - Throws: `missing` if no history has the time, or two disagree about it or about the zxid; also
     ///   if the source has no data, or if its latest state is the target, and is ambiguous.
-    init(_ point: Restoration.Target, in source: ServerDirectories, _ progress: Progress)
-        throws(StorageError)
-    {
-        try source.requireLog()
-        let all = try SourceHistory.all(in: source)
-        directories = source
-        histories = all
-        (history, target) = (all[0], point)
+    init(_ argument: String, at options: RestorePoint, _ progress: Progress) throws(StorageError) {
+        self.argument = argument
+        self.progress = progress
+        point = options.target
+        directories = try ServerDirectories(source: argument, logDir: options.logDir)
+        try directories.requireLog()
+        histories = try SourceHistory.all(in: directories)
+        (history, target) = (histories[0], point)
         switch point {
         case .end: break
-        case .zxid(let zxid): try choose(zxid, among: all, progress)
-        case .time(let time): try choose(Timestamp(milliseconds: time), among: all, progress)
+        case .zxid(let zxid): try choose(zxid)
+        case .time(let time): try choose(Timestamp(milliseconds: time))
         }
-        if target == .end { try source.requireOneHistory() }
+        if target == .end { try directories.requireOneHistory() }
         try StartupDryRun.requireData(history.snapshots(progress), history.logs(progress))
 
         progress.finish()
@@ -64,9 +68,37 @@ struct RestoreSource {
         histories.contains { $0.kind == .setAside(.diverged) } ? history.snapshotDirectory : nil
     }
 
-    /// Reads the tree at the target. The latest state must pass the checks of `data verify`, so that lost writes are not
-    /// taken for the end of the data.
-    func read(
+    /// Builds the tree at the target, and warns if it may be stale. If the subtree is missing there, or partly deleted, the
+    /// error or a warning gives the command for the point before its deletion.
+    func prepare(_ restoration: inout Restoration, subtree: Subtree?) throws(StorageError)
+        -> DataTree
+    {
+        let files = try history.snapshots(progress)
+        let logs = try history.logs(progress)
+        let advice = subtree.map { UndoAdvice(subtree: $0, source: self) }
+        let tree: DataTree
+        do throws(StorageError) {
+            tree = try read(with: &restoration, files, logs)
+        } catch {
+            guard let advice, let zxid = restoration.pointWithoutSubtree else { throw error }
+            throw StorageError(.missing, "\(error.message); \(advice.forMissingSubtree(at: zxid))")
+        }
+
+        // Reading all logs is expensive, and the tree shows when the point cannot be inside a run.
+        let last = tree.lastProcessedZxid
+        if point != .end, restoration.subtreeEndsWithDelete { advice?.warnIfInsideRun(last) }
+        progress.finish()
+
+        if last >= (try? SelfContainedMark.end(in: files)) ?? last {
+            try BackupFreshness(last: last, snapshots: files, logs: logs)?.warn()
+        } else {
+            BackupFreshness.warnOfDivergence(beside: files.directory)
+        }
+        return tree
+    }
+
+    /// The latest state must pass the checks of `data verify`, so that lost writes are not taken for the end of the data.
+    private func read(
         with restoration: inout Restoration, _ files: borrowing ServerFiles,
         _ logs: borrowing ServerFiles
     ) throws(StorageError) -> DataTree {
@@ -86,13 +118,11 @@ struct RestoreSource {
         }
     }
 
-    private mutating func choose(_ zxid: Zxid, among all: [SourceHistory], _ progress: Progress)
-        throws(StorageError)
-    {
+    private mutating func choose(_ zxid: Zxid) throws(StorageError) {
         // Each diverged history ends the data of another ensemble, which may have used the same zxids.
         var candidates: [SourceHistory] = []
         var isEnsembleFound = false
-        for candidate in all {
+        for candidate in histories {
             if candidate.kind == .setAside(.diverged) { isEnsembleFound = false }
             guard !isEnsembleFound,
                 let oldest = try SnapshotFile.all(in: candidate.snapshots(progress)).first,
@@ -114,11 +144,9 @@ struct RestoreSource {
         history = matches.first ?? candidates.first ?? history
     }
 
-    private mutating func choose(
-        _ time: Timestamp, among all: [SourceHistory], _ progress: Progress
-    ) throws(StorageError) {
+    private mutating func choose(_ time: Timestamp) throws(StorageError) {
         var candidates: [Candidate] = []
-        for history in all {
+        for history in histories {
             // Of a server's histories the newest counts, since it is the leader's.
             if history.replacement != nil,
                 candidates.contains(where: {
@@ -134,7 +162,7 @@ struct RestoreSource {
         }
         let matches = candidates.filter { !$0.zxids.isEmpty }
         guard let match = matches.first else {
-            return try chooseEnd(before: time, candidates, progress)
+            return try chooseEnd(before: time, candidates)
         }
         if matches.dropFirst().contains(where: {
             $0.zxids != match.zxids || $0.history.kind == .setAside(.diverged)
@@ -154,9 +182,9 @@ struct RestoreSource {
     }
 
     /// For a time outside all ranges.
-    private mutating func chooseEnd(
-        before time: Timestamp, _ candidates: [Candidate], _ progress: Progress
-    ) throws(StorageError) {
+    private mutating func chooseEnd(before time: Timestamp, _ candidates: [Candidate])
+        throws(StorageError)
+    {
         let times = candidates[0].times
         guard let (last, since) = times.latest, let since, times.ends(before: time.milliseconds)
         else {

@@ -122,22 +122,12 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
     private func load() throws(StorageError) -> TreeSnapshot {
         let progress = Progress()
         defer { progress.finish() }
-        let directories = try ServerDirectories(source: source, logDir: point.logDir)
-        let chosen = try RestoreSource(point.target, in: directories, progress)
+        let chosen = try RestoreSource(source, at: point, progress)
         var settings = Restoration.Settings(recovery: .tools)
         settings.target = chosen.target
-        let subtree = try subtree()
-        settings.subtree = subtree
+        settings.subtree = try subtree()
         var restoration = Restoration(settings)
-        let files = try chosen.history.snapshots(progress)
-        let logs = try chosen.history.logs(progress)
-        let advice = UndoAdvice(
-            subtree: subtree, sourceArgument: source, source: chosen, progress: progress)
-        let tree = try point.prepare(
-            &restoration, from: chosen, snapshots: files, logs: logs, advice: advice)
-        progress.finish()
-        try point.warnIfStale(reached: tree.lastProcessedZxid, snapshots: files, logs: logs)
-        return tree.snapshot
+        return try chosen.prepare(&restoration, subtree: settings.subtree).snapshot
     }
 
     private func run(_ restore: SubtreeRestore, _ zk: ZooKeeper) async throws {

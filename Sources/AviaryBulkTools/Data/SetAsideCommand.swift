@@ -37,9 +37,7 @@ struct SetAsideCommand: ParsableCommand {
     @Argument(help: "The server's zoo.cfg, or its dataDir.", completion: .file())
     var dataDir: String
 
-    @Option(
-        help: ArgumentHelp("The dataLogDir of zoo.cfg, if it has one.", valueName: "directory"),
-        completion: .directory)
+    @Option(help: .logDirectory, completion: .directory)
     var logDir: String?
 
     @Flag(help: "Print what would be moved, and change nothing.")

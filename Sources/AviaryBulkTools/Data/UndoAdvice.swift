@@ -7,10 +7,7 @@ import AviaryWire
 /// Finds the point before a subtree's deletion, and words the command that restores it.
 struct UndoAdvice {
     let subtree: Subtree
-    /// The backup, `zoo.cfg` or `dataDir`, as the command line names it.
-    let sourceArgument: String
     let source: RestoreSource
-    let progress: Progress
 
     private var path: String { subtree.path.shown }
 
@@ -45,15 +42,15 @@ struct UndoAdvice {
             warning = "cannot tell whether \(point) is inside a run of deletes: \(error.finding)"
         }
 
-        progress.finish()
+        source.progress.finish()
         writeToStandardError("aviary: warning: \(warning)\n")
     }
 
     private func run(beginningBy point: Zxid, in history: SourceHistory) throws(StorageError)
         -> DeletionRun?
     {
-        let snapshots = try history.snapshots(progress)
-        let logs = try history.logs(progress)
+        let snapshots = try history.snapshots(source.progress)
+        let logs = try history.logs(source.progress)
         return try DeletionRun.find(
             below: subtree.path, beginningBy: point, snapshots: snapshots, logs: logs)
     }
@@ -71,15 +68,15 @@ struct UndoAdvice {
         settings.subtree = subtree
         var restoration = Restoration(settings)
         do throws(StorageError) {
-            let snapshots = try history.snapshots(progress)
-            let logs = try history.logs(progress)
+            let snapshots = try history.snapshots(source.progress)
+            let logs = try history.logs(source.progress)
             _ = try restoration.prepare(snapshots: snapshots, logs: logs)
         } catch {
             return "The state before that cannot be restored: \(error.message)"
         }
 
         let command = RepeatedCommand(
-            restoring: run.before, source: sourceArgument,
+            restoring: run.before, source: source.argument,
             replacedBy: source.unambiguousDirectory(of: history))
         var lines = [
             command.isDryRun

@@ -62,22 +62,18 @@ struct ServerTexts {
 
         # Apache needs this key for secureClientPort. Aviary ignores it.
         serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory
-        \(snapshotCommands)
+        \(isIsolated ? "" : Self.snapshotCommandsOff)
         """
     }
 
-    /// Turns the admin server's `snapshot` and `restore` off wherever Apache may read the file.
-    private var snapshotCommands: String {
-        if isIsolated { return "" }
-        return """
+    private static let snapshotCommandsOff = """
 
-            # For Apache, which would otherwise give copies of all data to everybody on this machine. With Aviary alone,
-            # take these two lines out: administrators can then copy and restore the tree.
-            admin.snapshot.enabled=false
-            admin.restore.enabled=false
+        # For Apache, which would otherwise give copies of all data to everybody on this machine. With Aviary alone,
+        # take these two lines out: administrators can then copy and restore the tree.
+        admin.snapshot.enabled=false
+        admin.restore.enabled=false
 
-            """
-    }
+        """
 
     /// The admin server's settings. The default port is omitted, because a port conflict fails
     /// startup only if the port is set explicitly. Otherwise the server runs without its admin

@@ -64,7 +64,7 @@ struct EnsembleClient: Sendable {
         try await withSession { zk in
             do throws(ClientError) {
                 if toReconfigure { try await Self.tryReconfiguration(to: members, zk) }
-                try await Trial.run(on: zk, setting: ReservedPath.config)
+                try await Trial.run(on: zk) { $0.setData(ReservedPath.config, []) }
             } catch {
                 throw await Self.explained(error, zk)
             }

@@ -165,7 +165,7 @@ struct ServerProfile {
 
     private static func rights(_ zk: ZooKeeper) async throws(ClientError) -> String {
         do {
-            try await Trial.run(on: zk, setting: "/zookeeper/config")
+            try await Trial.run(on: zk) { $0.setData("/zookeeper/config", []) }
             return "admitted, may write /zookeeper/config"
         } catch {
             if error.refusal == .noAuth { return "admitted, subject to ACLs" }

@@ -77,13 +77,14 @@ struct EnsembleSettingsEditor: Sendable {
     func checkPermission() async throws {
         try await retrying {
             do throws(ClientError) {
-                var write = Multi()
-                if try await stored().stat != nil {
-                    write.setData(EnsembleSettings.path, [])
-                } else {
-                    write.create(EnsembleSettings.path, [], acl: EnsembleSettings.acl)
+                let exists = try await stored().stat != nil
+                try await Trial.run(on: zk) { write in
+                    if exists {
+                        write.setData(EnsembleSettings.path, [])
+                    } else {
+                        write.create(EnsembleSettings.path, [], acl: EnsembleSettings.acl)
+                    }
                 }
-                try await Trial.run(on: zk, write)
             } catch {
                 if error.refusal == .noAuth { throw await notAnAdministrator() }
                 throw error
@@ -117,11 +118,10 @@ struct EnsembleSettingsEditor: Sendable {
     func recognizes(_ identities: [Identity]) async throws -> Bool {
         guard let user = identities.first(where: { $0.scheme == "sasl" }) else { return true }
 
-        var write = Multi()
-        write.create(ReservedPath.zookeeper / "trial", [], acl: [ACL(.all, user.scheme, user.id)])
+        let (path, acl) = (ReservedPath.zookeeper / "trial", [ACL(.all, user.scheme, user.id)])
         return try await retrying {
             do throws(ClientError) {
-                try await Trial.run(on: zk, write)
+                try await Trial.run(on: zk) { $0.create(path, [], acl: acl) }
                 return true
             } catch {
                 guard error.failedOperation != nil else { throw error }

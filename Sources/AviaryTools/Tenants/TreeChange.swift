@@ -15,7 +15,7 @@ struct TreeChange {
     func rehearse() async throws {
         try await repeating {
             let writes = try await planned()
-            if !writes.isEmpty { try await Trial.run(on: zk, writes) }
+            if !writes.isEmpty { try await Trial.run(on: zk) { $0 = writes } }
         }
     }
 
