@@ -290,7 +290,7 @@ struct EnsembleSettingsEditor: Sendable {
     private func retrying<Result>(_ body: () async throws -> Result) async throws -> Result {
         func isTransient(_ error: any Error) -> Bool {
             guard let error = error as? ClientError else { return false }
-            return [.badVersion, .nodeExists, .noNode].contains(error.refusal)
+            return TreeChange.conflicts.contains { $0 == error.refusal }
                 || Retry(zk, .background).isTransient(error)
         }
         return try await Retry.repeating(while: isTransient, body)

@@ -9,7 +9,7 @@ struct TreeChange {
     let plan: (inout Multi) async throws -> Void
 
     /// The errors that mean that another client has changed these nodes since they were read.
-    private static let conflicts: [ZooKeeperError] = [.nodeExists, .noNode, .badVersion]
+    static let conflicts: [ZooKeeperError] = [.nodeExists, .noNode, .badVersion]
 
     /// Lets the leader check the caller's rights, and changes nothing.
     func rehearse() async throws {
