@@ -31,6 +31,11 @@ package struct ServerCommand: AsyncParsableCommand {
 
             SIGHUP or aviary reload applies the file's administrators, tenants, grants of the feed, \
             admin.nodeAccess, acl.inherit, enforceQuota, blockedIdentities and minimumLogLevel.
+
+            Exit status: 0 stopped by SIGTERM or Ctrl-C; 1 the server could not start or failed \
+            later, for example because of a busy port, corrupt data or a disk error; 2 wrong \
+            usage, invalid settings, or too few file descriptors; 14 the election port could not \
+            be bound.
             """)
 
     @OptionGroup var source: ConfigurationSource

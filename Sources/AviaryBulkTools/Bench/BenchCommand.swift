@@ -21,6 +21,11 @@ struct BenchCommand: AsyncParsableCommand {
             Workloads:
             \(BenchWorkload.allCases.map { "  \($0.rawValue): \($0.explanation)" }.joined(separator: "\n"))
 
+            With --json there is one object. docs/benchmarks.md#load-testing lists the fields of \
+            its results. The others describe the run: workload, servers, connections, depth, \
+            nodes, dataLength, readPercent, operationsOfMulti, rate (null without --rate), \
+            milliseconds (the measured time) and warmUpMilliseconds.
+
             Examples:
               aviary bench
                   Reads and writes on 127.0.0.1:2181 for ten seconds.

@@ -12,6 +12,9 @@ struct ExportTreeCommand: AsyncParsableCommand {
             /keeper and /zookeeper are left out. No node is changed, but reading a sequence counter needs \
             the permission to create. docs/applications.md#clickhouse has the procedure.
 
+            With --json there is one object: nodes (the number exported) and droppedEphemerals \
+            (the number of ephemeral nodes left out).
+
             Example:
               aviary migrate export tree.jsonl --server keeper1:9181
 
@@ -22,7 +25,7 @@ struct ExportTreeCommand: AsyncParsableCommand {
     @Argument(help: "The file to create.", completion: .file())
     var file: String
 
-    @Flag(help: "Print one JSON object: nodes, droppedEphemerals.")
+    @Flag(help: "Print one JSON object.")
     var json = false
 
     @OptionGroup var connection: AuthenticatedServers

@@ -14,6 +14,9 @@ struct ImportTreeCommand: ParsableCommand {
             The server must be stopped, and have no data. The new files are read back, and each node is \
             compared with the export. Import the same file on every member.
 
+            With --json there is one object: nodes (the number imported), epoch, digest and \
+            largestValueBytes.
+
             Example:
               aviary migrate import tree.jsonl /etc/aviary/zoo.cfg
 
@@ -29,7 +32,7 @@ struct ImportTreeCommand: ParsableCommand {
         completion: .file())
     var newDir: String
 
-    @Flag(help: "Print one JSON object: nodes, epoch, digest, largestValueBytes.")
+    @Flag(help: "Print one JSON object.")
     var json = false
 
     /// Keeper does not limit values to 1 MiB.

@@ -20,6 +20,9 @@ package struct CShellCommand: AsyncParsableCommand {
               aviary cshell -s ca.pem,app.pem,app.pem -h 127.0.0.1:2281
               echo 'ls /' | aviary cshell 127.0.0.1:2181
 
+            Exit status: 0 the shell ended normally, even if a command failed; 1 the session \
+            expired, or authentication failed; 2 wrong usage.
+
             See docs/shell.md.
             """, helpNames: [.long])
 

@@ -14,6 +14,31 @@ package struct ShellCommand: AsyncParsableCommand {
             and ends. The commands, options, output and exit codes are those of ZooKeeper's \
             zkCli.sh, and some more: tree, du, find, watch, export, import, help.
 
+            With --json there is one object per line. docs/shell.md#aviary-shell describes values \
+            and errors. The fields depend on the command:
+              get, config, reconfig  path, data, base64, stat
+              config -c              connect
+              ls                     path, children, stat
+              ls -R, find            path
+              stat, set, setAcl      path, stat
+              getAcl                 path, acl (permissions, scheme, id), stat
+              create                 created (the path)
+              tree                   path, and the fields of stat
+              du                     path, nodes, bytes
+              watch                  event, path, time, and zxid if known
+              a triggered watch      event, path, zxid
+              getAllChildrenNumber   path, descendants
+              getEphemerals          ephemerals
+              whoami                 identities (scheme, id)
+              listquota              quota, then an object with used
+              deleteall, import      message
+              deleteall --dry-run    path, wouldDelete
+
+            With --json, sync, version and printwatches print their text in a field of the same \
+            name. delete, addauth, setAcl -R, setquota, delquota, addWatch and removewatches print \
+            done. A stat has czxid, mzxid, pzxid, ctime, mtime, version, cversion, aversion, \
+            ephemeralOwner, dataLength and numChildren.
+
             Exit status: 0 success; 1 the command failed; 2 wrong usage; 127 unknown command. With \
             commands from standard input, it is the status of the last one.
 

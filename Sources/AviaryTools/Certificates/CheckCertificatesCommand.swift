@@ -21,6 +21,9 @@ struct CheckCertificatesCommand: AsyncParsableCommand {
               apache  works with Aviary only
               wrong   somebody will be refused, or let in who should not be
 
+            With --json there is one object: ok, and sections (name, findings). A finding has side \
+            (clients, members, port), weight (ok, note, apache, wrong) and text.
+
             Examples:
               aviary certificates check /etc/zookeeper/conf/zoo.cfg
                   Before a start, or when clients fail.

@@ -44,6 +44,13 @@ package struct InitCommand: AsyncParsableCommand {
             such as /app, and connects with that node as its chroot. No other client can read or change \
             the nodes below it, or take over its sessions. Only admin can create other top-level nodes.
 
+            With --json there is one object: changed (whether anything was written), directory, \
+            kind (new, existing, moreClients, moreServers, moreCertificates), connect (the connect \
+            string), servers (id, host, folder), clients (name, identity, folder, connect, and \
+            subtree if it owns one), notes, and missingSettings (lines that the members need \
+            before a new server can join). Only the servers and clients that this run created are \
+            listed. With moreCertificates, servers have no id.
+
             Exit status: 0 it is done; 2 wrong usage, or something could not be written.
             """)
 
@@ -107,7 +114,7 @@ package struct InitCommand: AsyncParsableCommand {
     @Flag(help: "Do not ask the servers whether this copy of the directory is current.")
     var offline = false
 
-    @Flag(help: "One JSON object for scripts. Its field changed says whether anything was written.")
+    @Flag(help: "Print one JSON object.")
     var json = false
 
     /// The valid base ports. A server's ports range from 100 below the base to 1,607 above it. The

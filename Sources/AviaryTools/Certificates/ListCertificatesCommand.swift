@@ -15,8 +15,10 @@ struct ListCertificatesCommand: AsyncParsableCommand {
             with its CA. Each server is asked whether it has loaded the certificate, trust store \
             and revocation list of its folder. Clients cannot be asked.
 
-            --json also has members: the folder, id, line and connect string of each, and whether it is \
-            revoked.
+            With --json there is one object: certificates (file, subject, issuer, serial, lastDay, \
+            state), servers, and members (folder, id, line, connect, revoked). lastDay is the \
+            expiry date. A server has name, and either pending (the files that it has not loaded) \
+            or problem (why those are unknown).
 
             Examples:
               aviary certificates list orders

@@ -16,6 +16,9 @@ struct RenewCommand: AsyncParsableCommand {
             certificates stay valid until they are revoked, so the files can be copied in any \
             order. A revoked identity is renewed only if it is named.
 
+            With --json there is one object: changed, renewed (the paths of the new certificates), \
+            and lastDay (the expiry date of the first) if any was renewed.
+
             Examples:
               aviary certificates renew orders
                   The certificates that expire within 90 days.

@@ -15,6 +15,9 @@ struct RevokeCommand: AsyncParsableCommand {
             the lists refuses these certificates, and closes their open connections. Apache's \
             servers do not read the lists, and neither do clients: use rotate-ca for them.
 
+            With --json there is one object: revoked (subject, serial), files (the lists to copy), \
+            and missingSettings (lines that the servers need in zoo.cfg to read the lists).
+
             Examples:
               aviary certificates revoke orders app
                   Lock the client out. "renew orders app" gives it a new certificate.

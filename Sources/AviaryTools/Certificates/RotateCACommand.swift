@@ -18,6 +18,8 @@ struct RotateCACommand: AsyncParsableCommand {
               reissue  replaces every certificate with one from the new CAs
               retire   removes the old CAs from the trust stores, and archives them
 
+            With --json there is one object: step, and files (the paths to copy).
+
             Examples:
               aviary certificates rotate-ca orders add
                   The first step, for both CAs.

@@ -13,6 +13,11 @@ struct ChartBackupCommand: AsyncParsableCommand {
             Runs `aviary backup` over the network, with AVIARY_SERVER, AVIARY_CA and AVIARY_CERT. The \
             backup is named after the time, as in backup-20261121T044612Z. Older ones are deleted only \
             after it is verified.
+
+            Exit status: 0 the backup is verified, and the oldest are deleted; 1 no session could \
+            be opened within 30 seconds, the data is corrupt or incomplete, or the member was not \
+            in sync; 2 wrong usage, no server sent a snapshot, or a file could not be read, \
+            written or deleted.
             """)
 
     @Option(help: "How many backups to keep.")

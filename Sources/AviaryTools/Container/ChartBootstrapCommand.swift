@@ -12,6 +12,10 @@ struct ChartBootstrapCommand: AsyncParsableCommand {
             The init container of every pod. It returns at once on other pods and on a volume with \
             data. Otherwise it waits until another pod reports data, which pod 0 will then copy, or \
             until every other pod reports that it has none. Only then does it create an empty tree.
+
+            Exit status: 0 the server may start; 1 interrupted by a signal, or with --restore, a \
+            pod has data or the backup is incomplete or corrupt; 2 wrong usage, an invalid list of \
+            pods, or a file could not be read or written.
             """)
 
     @OptionGroup var paths: ContainerPaths

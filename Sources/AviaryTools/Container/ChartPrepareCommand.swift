@@ -16,6 +16,10 @@ struct ChartPrepareCommand: AsyncParsableCommand {
 
             The chart describes the upgrade in AVIARY_TEMPLATE (the checksum of the pods' template, or \
             OnDelete), AVIARY_FORCE, AVIARY_PERSISTENT and AVIARY_PREVIOUS_PODS.
+
+            Exit status: 0 the upgrade may proceed; 1 the state of the pods does not allow it, or \
+            the votes could not be removed in time; 2 wrong usage, invalid settings, or a change \
+            that is not allowed.
             """)
 
     @Option(

@@ -6,6 +6,9 @@ struct ChartScaleCommand: AsyncParsableCommand {
         discussion: """
             The hook after an installation or upgrade. The pods change the voters themselves; for pods \
             of an earlier chart, this command does. It is safe to repeat.
+
+            Exit status: 0 these pods are the voters; 1 that was not achieved within --timeout; 2 \
+            wrong usage.
             """)
 
     @OptionGroup var job: ChartJobOptions

@@ -9,7 +9,12 @@ import Zab
 struct ChartTestCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "test", abstract: "Write a node, and read it from every pod.",
-        discussion: "What `helm test` runs. The node is ephemeral.")
+        discussion: """
+            What `helm test` runs. The node is ephemeral.
+
+            Exit status: 0 every pod has the node; 1 no attempt succeeded within --timeout; 2 \
+            wrong usage.
+            """)
 
     @OptionGroup var job: ChartJobOptions
 

@@ -14,7 +14,7 @@ struct ReloadCommand: AsyncParsableCommand {
 
             The caller must be an administrator. To name the first one, send SIGHUP instead.
 
-            --json prints one object for each server: server, changed, restartKeys, warnings, and error if \
+            With --json it prints one object for each server: server, changed, restartKeys, warnings, and error if \
             it has not reloaded. changed is null for a server before 2.1, which does not say.
 
             Examples:

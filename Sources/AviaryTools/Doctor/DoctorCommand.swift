@@ -17,6 +17,10 @@ package struct DoctorCommand: AsyncParsableCommand {
             in 4lw.commands.whitelist, or loopback if that key is not set. Skipped checks, and members \
             that could not be examined, are reported as unknown.
 
+            With --json there is one object per finding: severity (serious, soon, note, info, \
+            unknown), check (its name), problem and advice. docs/monitor.md#doctor explains the \
+            severities.
+
             Examples:
               aviary doctor zk1:2181
                   All members of zk1's ensemble.

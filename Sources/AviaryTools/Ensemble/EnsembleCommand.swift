@@ -111,15 +111,22 @@ struct EnsembleStatusCommand: AsyncParsableCommand {
 
 /// Options of all commands that change members.
 struct EnsembleChangeOptions: ParsableArguments {
+    /// The end of each command's help.
+    static let resultsHelp = """
+        With --json there is one object per line. The first has plan (the steps, as text), \
+        notes, and changed (whether a run that exits with 0 has changed the members). Each \
+        completed step adds an object with done (the step's number, from 1).
+
+        Exit status: 0 success; 1 refused or rolled back, and the members are unchanged; 2 \
+        wrong usage, or the servers failed.
+        """
+
     @OptionGroup var connection: AuthenticatedServers
 
     @Flag(help: "Check and print the plan, and change nothing.")
     var dryRun = false
 
-    @Flag(
-        help: ArgumentHelp(
-            "Print JSON objects, one per line: the plan, and each completed step. The first has the field changed, "
-                + "which says whether a run that exits with 0 has changed the members."))
+    @Flag(help: "Print one JSON object per line.")
     var json = false
 
     @Option(
@@ -179,7 +186,8 @@ struct NewMember: ParsableArguments {
 
 struct EnsembleRemoveCommand: EnsembleMemberCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Remove a member; stop its server afterwards.")
+        commandName: "remove", abstract: "Remove a member; stop its server afterwards.",
+        discussion: EnsembleChangeOptions.resultsHelp)
     static let change: @Sendable (ServerID) -> EnsembleChange = EnsembleChange.remove
 
     @OptionGroup var options: EnsembleChangeOptions
@@ -188,7 +196,8 @@ struct EnsembleRemoveCommand: EnsembleMemberCommand {
 
 struct EnsemblePromoteCommand: EnsembleMemberCommand {
     static let configuration = CommandConfiguration(
-        commandName: "promote", abstract: "Make an observer a voter.")
+        commandName: "promote", abstract: "Make an observer a voter.",
+        discussion: EnsembleChangeOptions.resultsHelp)
     static let change: @Sendable (ServerID) -> EnsembleChange = EnsembleChange.promote
 
     @OptionGroup var options: EnsembleChangeOptions
@@ -197,7 +206,8 @@ struct EnsemblePromoteCommand: EnsembleMemberCommand {
 
 struct EnsembleDemoteCommand: EnsembleMemberCommand {
     static let configuration = CommandConfiguration(
-        commandName: "demote", abstract: "Make a voter an observer.")
+        commandName: "demote", abstract: "Make a voter an observer.",
+        discussion: EnsembleChangeOptions.resultsHelp)
     static let change: @Sendable (ServerID) -> EnsembleChange = EnsembleChange.demote
 
     @OptionGroup var options: EnsembleChangeOptions
@@ -211,6 +221,8 @@ struct EnsembleAddCommand: AsyncParsableCommand {
             Start the new server first, with its own line and those of some members in its \
             zoo.cfg. It joins as an observer, which does not slow the ensemble down, and becomes a \
             voter when it has caught up.
+
+            \(EnsembleChangeOptions.resultsHelp)
             """)
 
     @OptionGroup var options: EnsembleChangeOptions
@@ -235,6 +247,8 @@ struct EnsembleReplaceCommand: AsyncParsableCommand {
         discussion: """
             The new server joins as an observer. When it has caught up, a single change removes \
             the old member and makes the new one a voter. The old member need not run.
+
+            \(EnsembleChangeOptions.resultsHelp)
             """)
 
     @OptionGroup var options: EnsembleChangeOptions
@@ -263,6 +277,10 @@ struct EnsembleTransferCommand: AsyncParsableCommand {
             To name the new leader, all voters must be Aviary servers. \
             The command first waits, up to --timeout, until that voter keeps up with the leader. If \
             it does not, the leader stays as it is.
+
+            If the leader does not step down on request, the command may print a second plan.
+
+            \(EnsembleChangeOptions.resultsHelp)
             """)
 
     @OptionGroup var options: EnsembleChangeOptions
@@ -280,6 +298,8 @@ struct EnsembleApplyCommand: AsyncParsableCommand {
             Adds, promotes, demotes and removes members in an order that keeps a quorum, and does \
             nothing if the list is already in effect. Start new servers first. End a line with \
             :observer for an observer.
+
+            \(EnsembleChangeOptions.resultsHelp)
             """)
 
     @OptionGroup var options: EnsembleChangeOptions

@@ -13,7 +13,7 @@ package struct StatusCommand: AsyncParsableCommand {
             session, so it suits the health check of a container. A server whose disk is full or \
             hung does not count as serving. `aviary ensemble status` shows the other members too.
 
-            --json prints one object per server: server, serves, mode (standalone, leader, follower, \
+            With --json it prints one object per server: server, serves, mode (standalone, leader, follower, \
             observer, read-only), zxid, clients, version, reason if it is not serving, waiting if it says \
             why it has no leader, and otherLeaders if its ensemble has several leaders.
 

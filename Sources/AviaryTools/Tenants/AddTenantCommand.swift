@@ -21,6 +21,11 @@ struct AddTenantCommand: AsyncParsableCommand {
 
             Repeat the command to change limits. Those that you leave out stay, and 0 lifts one.
 
+            With --json there is one object: changed, name, key (the name in settings and \
+            metrics), identity, subtree, connect (the connect string), notes, folder if the \
+            identity is from the directory of aviary init, and with --close also closed (the \
+            number of nodes).
+
             Examples:
               aviary tenant add billing --client-dir orders/clients/admin --connections 50 --bytes 100M
               aviary tenant add kafka --identity sasl:kafka --auth digest:super:secret
@@ -52,7 +57,7 @@ struct AddTenantCommand: AsyncParsableCommand {
                 + "also the nodes that have the top node's ACL. Needs the superuser."))
     var close = false
 
-    @Flag(help: "One JSON object for scripts, with the field changed.")
+    @Flag(help: "Print one JSON object.")
     var json = false
 
     @OptionGroup var connection: AuthenticatedServers

@@ -21,6 +21,11 @@ struct ListTenantsCommand: AsyncParsableCommand {
             If --client-dir lies in the directory from aviary init, its other clients are listed \
             too. Nothing counts their use until aviary tenant add makes them tenants.
 
+            With --json there is one object per tenant: name, key (the name in settings and \
+            metrics), identity if it has one, subtree, blocked, used and limits. The last two have \
+            requestsPerSecond, bytesPerSecond, connections, watches, ephemerals, nodes and bytes, \
+            each only if it is known or set.
+
             Example:
               aviary tenant list --client-dir orders/clients/admin
 

@@ -17,8 +17,10 @@ struct RemoveTenantCommand: AsyncParsableCommand {
             "aviary tenant add" lets the application back in. It gets a certificate with a new \
             subject, and the old subject stays blocked.
 
-            Repeating the command succeeds while the name's identity is blocked. --json prints one \
-            object: name, found, changed, identity, and the revocation lists to copy in files.
+            Repeating the command succeeds while the name's identity is blocked.
+
+            With --json there is one object: name, found, changed, and if the tenant was found, \
+            identity and files (the revocation lists to copy).
 
             Examples:
               aviary tenant remove billing --client-dir orders/clients/admin

@@ -22,6 +22,8 @@ struct TopCommand: AsyncParsableCommand {
             A server answers administrators, and anyone if load is in its 4lw.commands.whitelist. \
             A server without that key also answers over loopback. See docs/monitor.md#who-causes-the-load.
 
+            With --json there is one object. docs/monitor.md#in-scripts lists its fields.
+
             Examples:
               aviary top zk1:2181
               aviary top zk1:2181 --by path --sort bytes --for 10m

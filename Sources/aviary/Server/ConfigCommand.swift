@@ -50,6 +50,11 @@ struct CheckConfigCommand: ParsableCommand {
             implied if you own dataDir and are not root. Otherwise, files and directories that you may \
             not use are named as not checked.
 
+            With --json there is one object: usable, summary, warnings (including advice), \
+            settings (KEY=VALUE for each that differs from its default), and plaintext (a warning) \
+            if other machines can connect and clients do not use TLS. If the server would not \
+            start, it has only usable and errors.
+
             Exit status: 0 nothing was found that stops a server; 1 it would start with warnings; 2 it \
             would not start. Advice leaves the status at 0: on missing directories, other machines' \
             addresses, certificates, and some keys that have no effect.

@@ -23,6 +23,11 @@ struct ContainerStartCommand: AsyncParsableCommand {
 
             In a pod of the Helm chart it also keeps the voters equal to the list of pods, and after \
             SIGTERM it keeps running while the ensemble needs it. SIGINT stops it without that wait.
+
+            Exit status: 0 stopped by SIGTERM or SIGINT; 1 the server could not start, failed \
+            later, or in a pod did not stop in time; 2 wrong usage, invalid variables or settings, \
+            too few file descriptors, or zoo.cfg or myid could not be read or written; 14 the \
+            election port could not be bound.
             """)
 
     @OptionGroup var setup: ContainerSetup
