@@ -8,8 +8,8 @@ struct ReloadCommand: AsyncParsableCommand {
         abstract: "Make running servers read their zoo.cfg again.",
         discussion: """
             Each named server applies its file's administrators, tenants, grants of the feed, \
-            acl.inherit, enforceQuota, blockedIdentities and minimumLogLevel, as on SIGHUP. The \
-            command lists other changed keys, which need a restart. \
+            admin.nodeAccess, acl.inherit, enforceQuota, blockedIdentities and minimumLogLevel, as \
+            on SIGHUP. The command lists other changed keys, which need a restart. \
             A server whose file is invalid changes nothing, and the command prints the reason.
 
             The caller must be an administrator. To name the first one, send SIGHUP instead.
