@@ -16,13 +16,21 @@ struct BenchCommand: AsyncParsableCommand {
             when one is answered. This measures the maximum throughput, and the latency under full \
             load. With --rate, requests are sent on a schedule whether or not the servers keep up, \
             and latency counts from the scheduled time, so that a pause of the server appears in \
-            full, as it would to users (no coordinated omission).
+            full, as it would to users (no coordinated omission). If the servers fall behind, up \
+            to 10,000 requests queue on each connection. Requests that are never sent are reported \
+            as missed, and the time that they waited counts as their latency.
+
+            Percentiles have three significant digits. A request without an answer for 30 s counts \
+            as an error.
 
             Workloads:
             \(BenchWorkload.allCases.map { "  \($0.rawValue): \($0.explanation)" }.joined(separator: "\n"))
 
-            With --json there is one object. docs/benchmarks.md#load-testing lists the fields of \
-            its results. The others describe the run: workload, servers, connections, depth, \
+            With --json there is one object: completed and throughput (operations within the \
+            measured time, and per second), measured (operations whose latency is included, with \
+            those missed), latencyMicroseconds (p50, p95, p99, p999, max, mean), kinds and \
+            intervals (the same for each kind of request, and over time), errors, errorsByReason, \
+            missed and isInterrupted. These describe the run: workload, servers, connections, depth, \
             nodes, dataLength, readPercent, operationsOfMulti, rate (null without --rate), \
             milliseconds (the measured time) and warmUpMilliseconds.
 
