@@ -31,8 +31,9 @@ image:
 replicaCount: 3
 
 rollout:
-  # Accepts an outage: no restart is refused for the quorum's sake, and no pod waits before it restarts. Set it for
-  # one upgrade only. With persistence.enabled=false, it also accepts losing the data.
+  # Accepts an outage: no restart is refused for the quorum's sake, and no pod waits before it restarts. A replaced
+  # pod can report Ready without a quorum. Set it for one upgrade only.
+  # With persistence.enabled=false, it also accepts losing the data.
   force: false
   # Lets a pod that the ensemble needs delete broken pods with an outdated template, so that they are replaced first.
   # Adds a Role for this release's pods, and gives them an API token.
@@ -299,7 +300,7 @@ metrics:
   prometheusRule:
     enabled: false
     additionalLabels: {}
-    # Put before each alert's runbook_url: the address under which your browser finds docs/, ending in a slash.
+    # Put before each alert's runbook_url: the address of the folder that contains docs/, ending in a slash.
     runbookPrefix: ""
   # files/grafana.json, in a ConfigMap for Grafana's sidecar.
   dashboard:
