@@ -17,9 +17,10 @@ package struct DoctorCommand: AsyncParsableCommand {
             in 4lw.commands.whitelist, or loopback if that key is not set. Skipped checks, and members \
             that could not be examined, are reported as unknown.
 
-            With --json there is one object per finding: severity (serious, soon, note, info, \
-            unknown), check (its name), problem and advice. docs/monitor.md#doctor explains the \
-            severities.
+            With --json there is one object per finding: severity, check (its name), problem and \
+            advice. The severity is serious if data or service is at risk now, soon if it will be, \
+            and note for other problems. An info is not a problem, and unknown marks a skipped \
+            check or member.
 
             Examples:
               aviary doctor zk1:2181

@@ -22,7 +22,17 @@ struct TopCommand: AsyncParsableCommand {
             A server answers administrators, and anyone if load is in its 4lw.commands.whitelist. \
             A server without that key also answers over loopback. See docs/monitor.md#who-causes-the-load.
 
-            With --json there is one object. docs/monitor.md#in-scripts lists its fields.
+            With --json there is one object: seconds (the period that the counts cover), \
+            restricted (true if identities and private paths are hidden), members, top and slow. \
+            Fields whose value is unknown are left out, and paths ignore a chroot. Each entry of \
+            members has a name, and a problem if it was not measured. Its largestHolder is its \
+            client with the most memory, with the fields client, bytes and watchBytes. top.client, \
+            top.path and the other tables contain rows with name, share, exact (false if sampled), \
+            counts, and the main client, path and operation. A row's client has session, host, \
+            identity and tenant. Its counts are the period's work, requests, bytesIn, bytesOut, \
+            events, errors and connects. Each entry of slow has time (in milliseconds since 1970), \
+            member, client, operation, path, zxid, requestBytes, replyBytes, cause, pending (true \
+            if still unanswered), and waits (in milliseconds, by cause and in total).
 
             Examples:
               aviary top zk1:2181
