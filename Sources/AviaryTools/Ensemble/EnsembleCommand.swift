@@ -18,6 +18,9 @@ package struct EnsembleCommand: AsyncParsableCommand {
             --dry-run stops there. If a step fails, the earlier ones are rolled back. An \
             interrupted command finishes when it is run again, and a finished one changes nothing.
 
+            A new server is refused if its acl.inherit, enforceQuota or session secret differs from \
+            the members'.
+
             Only an administrator may change members, with any login. Unlike --auth, a password in \
             AVIARY_AUTH is hidden from other users of the machine.
 
@@ -279,6 +282,10 @@ struct EnsembleTransferCommand: AsyncParsableCommand {
             it does not, the leader stays as it is.
 
             If the leader does not step down on request, the command may print a second plan.
+
+            A transfer suspends leaderPriority for an hour, or until a voter with the highest priority \
+            leads. The automatic handovers for leaderPriority also pause after two of them have failed \
+            or were short-lived: further attempts wait for 3, 9, 27 and then 60 minutes.
 
             \(EnsembleChangeOptions.resultsHelp)
             """)
