@@ -28,25 +28,35 @@ image:
   pullSecrets: []
 
 # 1, or 3 to 9. The voters follow it, and no pod restarts. Shrinking to 1 needs rollout.force.
+# Shrink with helm upgrade. If you shrink with a rollback or kubectl apply, writes stop in each of these cases:
+# - Another voter fails meanwhile.
+# - The new member list reaches the pods late.
+# - rollout.force is still set.
+# - After a rollback to one pod, the new pod 0 does not serve within 30 seconds.
+# A departing pod on a dead Kubernetes node can keep its vote until you delete that node.
 replicaCount: 3
 
 rollout:
   # Accepts an outage: no restart is refused for the quorum's sake, and no pod waits before it restarts. A replaced
   # pod can report Ready without a quorum. Set it for one upgrade only.
-  # With persistence.enabled=false, it also accepts losing the data.
+  # With persistence.enabled=false, it also accepts losing the data. It also allows a changed name, which starts an
+  # empty ensemble, and changing the passwords of auth.superuser and auth.quorum together.
   force: false
   # Lets a pod that the ensemble needs delete broken pods with an outdated template, so that they are replaced first.
   # Adds a Role for this release's pods, and gives them an API token.
   replaceBrokenPods: false
 # How long a terminating pod keeps running if the ensemble needs it. 0 selects 240. Below 150, a shrink without hooks
 # can cost the quorum. A sidecar that ignores SIGTERM delays every restart by this time.
+# A terminating pod that has no leader waits only 30 seconds for unreachable pods. It stops at once if too many voters
+# are down for an election.
 terminationGracePeriodSeconds: 0
 
 # As a subchart: keys that only the parent reads, although they look like mistakes, as in [replicas, ssl.enabled].
 parentValues: []
 
 takeover:
-  # The number of servers of the chart that this one replaces. Needed only if Helm cannot look it up, and some are down.
+  # The number of pods of the chart that this one replaces. With `helm template`, which cannot look that number up, set
+  # it if any of those pods are down.
   replicaCount: 0
 
 # Whether pod 0 creates an empty tree when no pod has data. With false, the pods wait instead.
@@ -231,6 +241,9 @@ readinessProbe:
   timeoutSeconds: 2
   failureThreshold: 3
 minReadySeconds: 10
+# A rollout that should repair broken pods always stalls with the feature gate MaxUnavailableStatefulSet, which is on by
+# default in Kubernetes 1.35.0 to 1.35.3. Delete the broken pods to continue. The chart is untested on Kubernetes 1.37,
+# which first replaces all pods that are not ready.
 updateStrategy:
   type: RollingUpdate
 pdb:
