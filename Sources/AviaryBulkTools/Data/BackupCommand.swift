@@ -23,7 +23,8 @@ struct BackupCommand: AsyncParsableCommand {
             over the network, every write that the ensemble had. It is \
             built beside OUT, synced, verified by the recovery that a server starts with, and only \
             then renamed to OUT. OUT is for `aviary restore` and `aviary data restore-subtree`; a server \
-            refuses to start on it.
+            refuses to start on it. If the command is interrupted, delete the leftover directory \
+            OUT.unfinished-PID.
 
             From files, it copies the newest valid snapshot, the logs after it, and a member's epochs \
             and list of members. The server may keep running. --all copies every snapshot and log, so that earlier \
@@ -34,12 +35,25 @@ struct BackupCommand: AsyncParsableCommand {
             Of a continuous backup with a subdirectory diverged-TIME, name one history, or copy all with --all.
 
             With OUT alone, it downloads a snapshot from an Aviary server's client port. That \
-            needs an administrator's login: in an ensemble from `aviary init`, the client admin.
+            needs an administrator's login: in an ensemble from `aviary init`, the client admin. \
+            A server sends at most two snapshots at a time.
 
             With --follow, it downloads a snapshot, and then appends each transaction to OUT until it \
             is stopped. It needs an administrator's login too, continues on another of \
             the named servers if one fails, and resumes when it is started again. With --json it \
-            prints one object for each event: time, event, message.
+            prints one object for each event: time, event, message. The events are:
+              ready        the directory can be restored
+              connected    a member serves the stream
+              waiting      a member delays it, or another program fills the disk
+              retrying     a member has failed
+              snapshot     the files were verified, and a snapshot was added
+              gap          a new history starts: the members lack the next write
+              damaged      a new history starts: the latest state cannot be built
+              diverged     a new history starts: the ensemble was restored or emptied
+              setAside     an earlier history was moved into a subdirectory
+              deleted      such a subdirectory was deleted
+              diskLow      history was deleted early
+              damagedFile  an older file is damaged
 
             Otherwise, with --json there is one object: out, snapshots, logs (name, bytes), epochs, \
             lastZxid, nodes, ephemerals, containers, ttls, dataBytes, sessions, digest, inSync (null if \

@@ -25,6 +25,17 @@ struct LogCommand: ParsableCommand {
             contentEnd, transactions, firstZxid, lastZxid, firstTime, lastTime and findings \
             (kind, offset, message, consequence).
 
+            --verify reports these findings:
+              damaged   a checksum, a length or an end mark is wrong
+              torn      the last entry is incomplete, and was never acknowledged
+              unmarked  the last entry lacks only its end mark
+              empty     the file was created and never written
+              gap       transactions are missing before an entry
+              order     an entry's zxid is not higher than the previous one
+              misnamed  the file name differs from the first entry's zxid
+
+            A torn end of the log that a server is writing may be gone a moment later.
+
             Examples:
               aviary log /var/lib/aviary
                   Everything that is still in the logs.
@@ -35,8 +46,7 @@ struct LogCommand: ParsableCommand {
               aviary log --verify /var/lib/aviary
                   Check the files for corruption.
 
-            \(ToolExit.help) --verify finds: damaged, torn, unmarked, empty, gap, order, \
-            misnamed. A torn end of the log that a server is writing may be gone a moment later.
+            \(ToolExit.help)
             """)
 
     @Argument(help: "Log files, directories of them, or a zoo.cfg.", completion: .file())
