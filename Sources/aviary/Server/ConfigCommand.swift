@@ -50,6 +50,24 @@ struct CheckConfigCommand: ParsableCommand {
             implied if you own dataDir and are not root. Otherwise, files and directories that you may \
             not use are named as not checked.
 
+            Like the server, the command reads JVM flags from the files environment, zookeeper-env.sh \
+            and java.env, without running a shell. It understands assignments, `export`, `+=`, `unset`, \
+            quotes, continued lines, `$NAME`, `${NAME:-default}`, `source FILE`, and the flag `@FILE`. It \
+            skips other commands, such as `ulimit`, with a warning. It exits with 2 at `eval`, `read` or an \
+            unclosed quote.
+
+            A flag stays unresolved if it comes from `$(command)`, or is assigned under a condition. If \
+            that flag may be a security setting, the server does not start.
+
+            These forms stay unresolved too: a variable that is not set, such as `$ZOOBINDIR`; \
+            `${NAME:=value}`; `export "$(command)"`; and a loop or pattern that sources files. If one of \
+            them could hide a security setting, the server starts only with acceptUnresolvedFlags=true, \
+            or on data that Aviary has served before.
+
+            The JVM flag `-Djava.net.preferIPv4Stack=true` makes the server listen only on IPv4, even in \
+            a variable whose other flags Aviary ignores. To override the flag, write \
+            listenOnIPv4Only=false into zoo.cfg.
+
             With --json there is one object: usable, summary, warnings (including advice), \
             settings (KEY=VALUE for each that differs from its default), and plaintext (a warning) \
             if other machines can connect and clients do not use TLS. If the server would not \
