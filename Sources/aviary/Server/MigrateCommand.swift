@@ -16,6 +16,9 @@ struct MigrateCommand: ParsableCommand {
               aviary migrate check /etc/aviary
                   After the swap, compare the two servers.
 
+            After a move from Keeper, a node's cversion is twice its sequence counter minus numChildren, \
+            as in ZooKeeper.
+
             docs/migrate.md has the procedure for Apache, and docs/applications.md#clickhouse that for Keeper.
             """,
         subcommands: [MigrateApacheCommand.self] + ToolCommands.migration,
