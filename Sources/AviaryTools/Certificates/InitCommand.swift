@@ -14,7 +14,9 @@ package struct InitCommand: AsyncParsableCommand {
             Writes a directory with a folder for each server and each client, each with all that it \
             needs, and says what to copy where. Nothing that is there is overwritten, nothing is \
             started, and no other program is needed. Repeating the command adds only the servers and \
-            clients that are missing.
+            clients that are missing. To run several servers on one host, list that host once for each \
+            server, old or new: --servers localhost,localhost,localhost,localhost adds a fourth to \
+            three local servers.
 
             Examples:
               aviary init trial
@@ -97,7 +99,8 @@ package struct InitCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Serve /metrics to a remote Prometheus on this port, without TLS or a login.",
+            "Serve /metrics to a remote Prometheus on this port, without TLS or authentication. "
+                + "An Apache server then needs the jar of its Prometheus provider.",
             valueName: "port"))
     var metricsPort: Int?
 

@@ -15,6 +15,9 @@ struct RevokeCommand: AsyncParsableCommand {
             the lists refuses these certificates, and closes their open connections. Apache's \
             servers do not read the lists, and neither do clients: use rotate-ca for them.
 
+            The command refuses to revoke servers if the remaining voters would not be a quorum. \
+            --offline skips that check.
+
             With --json there is one object: revoked (subject, serial), files (the lists to copy), \
             and missingSettings (lines that the servers need in zoo.cfg to read the lists).
 

@@ -18,6 +18,12 @@ struct RotateCACommand: AsyncParsableCommand {
               reissue  replaces every certificate with one from the new CAs
               retire   removes the old CAs from the trust stores, and archives them
 
+            To readmit clients that still have certificates from the retired CA, append \
+            clients-ca.pem and clients-crl.pem from authority/retired-clients-N to the servers' \
+            files of the same names. N is 1 after the first rotation. The servers then accept \
+            every unrevoked certificate from that CA again. The folder retired-clients-N also \
+            contains the old CA's key, so delete the folder when you no longer need it.
+
             With --json there is one object: step, and files (the paths to copy).
 
             Examples:
