@@ -13,6 +13,9 @@ package struct CShellCommand: AsyncParsableCommand {
             "new"; 'get' and 'ls' leave a watch. 'help' lists the commands. For people, 'aviary \
             shell' is better.
 
+            Unlike cli_mt, it finishes each command before the next, and lacks the commands od, \
+            reinit and reconfig.
+
             Examples:
               aviary cshell 127.0.0.1:2181
               aviary cshell -h zk1:2181,zk2:2181 -c 'get /foo'

@@ -14,8 +14,17 @@ package struct ShellCommand: AsyncParsableCommand {
             and ends. The commands, options, output and exit codes are those of ZooKeeper's \
             zkCli.sh, and some more: tree, du, find, watch, export, import, help.
 
-            With --json there is one object per line. docs/shell.md#aviary-shell describes values \
-            and errors. The fields depend on the command:
+            The interactive shell keeps its history in ~/.aviary_history, without the credentials \
+            of addauth and connect. The environment variable AVIARY_HISTORY specifies another file, \
+            and an empty value turns the history off.
+
+            With --json there is one object per line. A node's value is in the field base64. The \
+            field data contains it as text, or null if it is binary. Both are null if the node has no \
+            value. Zxids and session ids are strings that begin with 0x. Errors are objects on \
+            standard error, with a message and an exitStatus. A failed request adds error, code and \
+            path.
+
+            The JSON fields depend on the command:
               get, config, reconfig  path, data, base64, stat
               config -c              connect
               ls                     path, children, stat

@@ -9,8 +9,9 @@ package struct LockCommand: AsyncParsableCommand {
         abstract: "Run a command while a lock is held.",
         discussion: """
             Waits for the lock, runs the command, and releases the lock when the command and all \
-            processes that it started have ended. Signals are forwarded to all of them. The \
-            lock excludes this command, AviaryRecipes in Swift, Curator in Java and kazoo in Python.
+            processes that it started have ended. Signals are forwarded to all of them, with the \
+            help of an idle cat process that you will see in ps. The lock excludes this command, \
+            AviaryRecipes in Swift, Curator in Java and kazoo in Python.
 
             If the lock is lost, the command and all processes that it started get SIGTERM, and \
             soon after SIGKILL, before another client can hold the lock. The command finds in its \

@@ -19,7 +19,16 @@ struct AddTenantCommand: AsyncParsableCommand {
             A name that was removed gets a certificate with a new subject, which takes the old \
             one's place in the subtree's ACLs. The removed certificate stays blocked.
 
-            Repeat the command to change limits. Those that you leave out stay, and 0 lifts one.
+            Repeat the command to change limits. Those that you leave out stay, and 0 lifts one. \
+            Each limit except the quota --bytes is at most 2147483647. Write sizes as 100M, 100MB, \
+            100Mi or 1.5G, also in aviary config set. The units are always powers of 1,024.
+
+            For the rate limits, a multi counts as one request. Pings, authentication requests and \
+            watches restored after a reconnect do not count. Watch events do not count towards \
+            --bytes-per-second.
+
+            If the name contains dots or hyphens, the settings and metrics replace them with \
+            underscores, and append a hash: my-app becomes my_app_125.
 
             With --json there is one object: changed, name, key (the name in settings and \
             metrics), identity, subtree, connect (the connect string), notes, folder if the \
