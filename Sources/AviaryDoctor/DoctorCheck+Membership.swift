@@ -126,8 +126,8 @@ extension DoctorCheck {
             .serious,
             "\(member.name) was elected while a quorum of the voters had missing or incomplete data: any "
                 + "acknowledged writes after \(Zxid(last)) are lost.",
-            "Its log names those voters. If their old data still exists, or a later backup does, see \"An "
-                + "ensemble that waits\" in operate.md. To clear this finding, restart this server, or call its /commands/stat_reset as an administrator."
+            "Its log names those voters. If their old data still exists, or a later backup does, see \"A report of "
+                + "possible data loss\" in operate.md. To clear this finding, restart this server, or call its /commands/stat_reset as an administrator."
         )
     }
 

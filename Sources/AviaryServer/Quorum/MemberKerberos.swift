@@ -198,7 +198,7 @@ final class MemberKerberos {
         guard isListed || isSameService && (settings.keys.allowsUnlistedHosts || isExpected(host))
         else {
             return "is for a host that is in no server.N line"
-                + (isSameService ? "; if it is a new member, add it as an observer first" : "")
+                + (isSameService ? "; if it is a new member, run aviary ensemble add for it" : "")
         }
         if isSameService { return nil }
         if settings.keys.requiresSameService {

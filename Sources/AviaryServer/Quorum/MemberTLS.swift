@@ -75,7 +75,7 @@ struct MemberTLS: Sendable {
         if isForHost || !isShared || allowsUnlisted { return nil }
         return
             "server \(server) is not a member yet, and the CA of its certificate \(peer.name) also issues to "
-            + "others; add it as an observer first, or set ssl.quorum.allowUnlistedServers=true, which gives every "
+            + "others; run aviary ensemble add for it, or set ssl.quorum.allowUnlistedServers=true, which gives every "
             + "such certificate all data"
     }
 }
