@@ -26,7 +26,8 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
 
             Standard error names each node whose ACL it replaces or opens to every client, and each new node \
             that got its parent's ACL from acl.inherit. A dry run cannot foresee the latter. Below acl.inherit, \
-            --overwrite never replaces an ACL with the default one.
+            --overwrite never replaces an ACL with the default one. A warning names each identity in the \
+            restored ACLs that the ensemble's settings block, such as a tenant's from before it was added again.
 
             Examples:
               aviary data restore-subtree /backup/today /app --dry-run
@@ -140,8 +141,9 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
         let created = changes.compactMap { $0.action == .create ? $0.node : nil }
         let versions =
             skipCounters ? DataVersions() : try await DataVersions(of: created, writes, zk)
-        for note in (counters?.notes ?? []) + versions.notes + changes.compactMap(\.versionWarning)
-        {
+        let warnings =
+            try await changes.compactMap(\.versionWarning) + BlockedOwners(zk).notes(on: changes)
+        for note in (counters?.notes ?? []) + versions.notes + warnings {
             writeToStandardError("aviary: \(note)\n")
         }
 

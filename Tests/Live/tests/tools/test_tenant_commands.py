@@ -73,6 +73,27 @@ class OneServer(LimitedCase):
         certificates = [(folder / f"{name}.pem").read_text() for folder in (old_folder, self.orders / "clients" / name)]
         self.assertNotEqual(*certificates)
 
+    def test_a_restore_says_that_nodes_belong_to_a_tenants_earlier_certificate(self):
+        self.start(count=1)
+        self.tenant("add", "jobs")
+        for name in ("jobs", "app"):
+            self.assertEqual(OK, self.connect(name).create(f"/{name}/x").error)
+        self.ends(0, "backup", self.folder / "before", *self.login())
+        self.tenant("remove", "jobs")
+        self.tenant("add", "jobs")
+
+        def restore(name):
+            self.shell("delete", f"/{name}/x")
+            run = self.run_tool("data", "restore-subtree", self.folder / "before", f"/{name}/x", *self.login())
+            self.assertEqual(0, run.returncode, run.stderr)
+            return run.stderr
+
+        self.assertNotIn("blocked", restore("app"))
+        self.assertRegex(restore("jobs"), "blocked identity x509:CN=jobs,O=orders .* /jobs/x.* tenant add NAME --close")
+        self.assertEqual(NO_AUTH, self.connect("jobs").call(*operations.get("/jobs/x")).error)
+        self.tenant("add", "jobs", "--close")
+        self.assertEqual(OK, self.connect("jobs").call(*operations.get("/jobs/x")).error)
+
     def test_a_lock_outside_the_subtree_advises_a_path_that_works(self):
         self.start(count=1)
         lock = ("lock", "--client-dir", self.orders / "clients/app", "--server", self.members[0].secure_hosts)
