@@ -11,7 +11,7 @@ import harness
 
 ARCHIVES = harness.FIXTURES / "releases"
 # The releases whose charts are recorded, and upgrade in place.
-CHART_VERSIONS = ("1.0.0", "1.1.0", "2.0.0")
+CHART_VERSIONS = ("1.0.0", "1.1.0", "2.0.0", "2.1.0")
 
 
 def archive(version: str) -> pathlib.Path:

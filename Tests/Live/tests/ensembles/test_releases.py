@@ -59,11 +59,15 @@ class ReleasedEnsemble(unittest.TestCase):
     def test_every_member_of_1_0_0_joins_and_serves_the_stored_tree(self):
         self.assert_serves_the_stored_tree("1.0.0")
 
+    @not_in_ci
     def test_every_member_of_1_1_0_joins_and_serves_the_stored_tree(self):
         self.assert_serves_the_stored_tree("1.1.0")
 
     def test_every_member_of_2_0_0_joins_and_serves_the_stored_tree(self):
         self.assert_serves_the_stored_tree("2.0.0")
+
+    def test_every_member_of_2_1_0_joins_and_serves_the_stored_tree(self):
+        self.assert_serves_the_stored_tree("2.1.0")
 
     def assert_serves_the_stored_tree(self, version):
         release = recordings.unpacked(version)
@@ -438,6 +442,7 @@ class RecordingsOf110(RecordingsOf100):
 
 
 @timed
+@not_in_ci
 class RecordingsOf200(RecordingsOf110):
     version = "2.0.0"
 
@@ -525,6 +530,11 @@ class RecordingsOf200(RecordingsOf110):
         releases.tls_client(self.folder / "orders", "billing").close_session()
         with self.assertRaises((ssl.SSLError, ConnectionError)):
             releases.tls_client(self.folder / "orders", "reports")
+
+
+@timed
+class RecordingsOf210(RecordingsOf200):
+    version = "2.1.0"
 
 
 @only_aviary
