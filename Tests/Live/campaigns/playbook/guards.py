@@ -89,12 +89,18 @@ def wrong_inventory(site: Site) -> None:
 
 
 def failing_backup(site: Site) -> None:
-    """A backup that ends soon after its start fails the run."""
+    """A backup that ends soon after its start fails the run, whoever has started it."""
     keeper = site.machine(site.keepers[0])
     keeper.run(f"systemctl stop aviary-backup; mv {BACKUP} /root/kept; mkdir {BACKUP}; touch {BACKUP}/other")
     site.assert_stops("Check that the backup stays up")
 
     keeper.run(f"systemctl stop aviary-backup; rm -r {BACKUP}; mv /root/kept {BACKUP}")
+    site.converge()
+
+    # A backup in a crash loop runs for a part of the time. This one looks healthy until the playbook watches it.
+    keeper.run(r"(until grep -qsaxP 'sleep\x005\x00' /proc/[0-9]*/cmdline; do sleep 0.2; done;"
+               " kill -KILL $(systemctl show --property MainPID --value aviary-backup)) &> /dev/null < /dev/null &")
+    site.assert_stops("Check that the backup stays up")
     site.converge()
 
 

@@ -35,9 +35,8 @@
     name: aviary-backup
     state: "{{ 'started' if aviary_program.rc == 0 else 'restarted' }}"
     enabled: true
-  register: aviary_started
 
+# A backup in a crash loop may be running just now, so this is also checked if the run has not started it.
 - name: Check that the backup stays up
   ansible.builtin.shell: pid=$(systemctl show --property MainPID --value aviary-backup); sleep 5; test -d "/proc/$pid"
   changed_when: false
-  when: aviary_started is changed  # noqa: no-handler
