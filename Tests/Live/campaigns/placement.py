@@ -21,7 +21,7 @@ import harness
 from campaigns import cases
 from harness import marks, rawclient
 from harness.background_writer import BackgroundWriter
-from harness.deployment import DeploymentCase, Host, routes, wait
+from harness.deployment import MAJORITY_START, DeploymentCase, Host, routes, wait
 
 NEAR_ONE_WAY_SECONDS, FAR_ONE_WAY_SECONDS = 0.001, 0.02
 RETURN_SECONDS = 60
@@ -67,7 +67,7 @@ class Site(DeploymentCase):
     def elect_last(self, priorities: str) -> float:
         """Starts a bare quorum first, so that the highest id wins. Returns the time of that election."""
         for host in self.hosts:
-            host.configure(self.hosts, f"leaderPriority={priorities}")
+            host.configure(self.hosts, f"leaderPriority={priorities}", MAJORITY_START)
             (host.data / "initialize").touch()
         half = self.host_count // 2
         self.assertIs(self.hosts[-1], self.start(*self.hosts[half:])[0])
