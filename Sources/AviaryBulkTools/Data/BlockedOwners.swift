@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryCommandLine
 import AviaryConfiguration
 import AviaryText
 import AviaryWire
@@ -10,13 +11,7 @@ struct BlockedOwners {
     private let blocked: Set<String>
 
     init(_ zk: ZooKeeper) async throws(ClientError) {
-        do {
-            let node = try await zk.getData(EnsembleSettings.path)
-            blocked = Set(EnsembleSettings(stored: node.data).blockedIdentities)
-        } catch {
-            guard error.refusal == .noNode else { throw error }
-            blocked = []
-        }
+        blocked = Set(try await zk.storedSettings().settings.blockedIdentities)
     }
 
     /// One line for each such identity, for standard error.
@@ -31,7 +26,7 @@ struct BlockedOwners {
         }
 
         return paths.compactMap { identity, paths in
-            let name = "\(identity.scheme):\(identity.id)"
+            let name = identity.settingText
             guard blocked.contains(name) else { return nil }
             return
                 "warning: the blocked identity \(name.onOneLine) is in the restored ACL of "

@@ -118,6 +118,6 @@ extension EnsembleSettings {
 extension Identity {
     /// The identity as a key's value, with a placeholder for a password's hash.
     fileprivate var shownSetting: String {
-        scheme == "digest" ? "\(redactedText):HASH" : "\(scheme):\(id)"
+        scheme == "digest" ? "\(redactedText):HASH" : settingText
     }
 }

@@ -70,14 +70,14 @@ struct EnsembleSettingsEditor: Sendable {
 
     /// The committed settings; empty if there is no node.
     func read() async throws -> EnsembleSettings {
-        try await retrying { try await stored().settings }
+        try await retrying { try await zk.storedSettings().settings }
     }
 
     /// Asks the leader whether the caller may change the settings, and changes nothing.
     func checkPermission() async throws {
         try await retrying {
             do throws(ClientError) {
-                let exists = try await stored().stat != nil
+                let exists = try await zk.storedSettings().stat != nil
                 try await Trial.run(on: zk) { write in
                     if exists {
                         write.setData(EnsembleSettings.path, [])
@@ -181,7 +181,7 @@ struct EnsembleSettingsEditor: Sendable {
         var beforeLostWrite: EnsembleSettings?
 
         let (before, after, zxid) = try await retrying {
-            let (current, stat) = try await stored()
+            let (current, stat) = try await zk.storedSettings()
             var next = current
             try edit(&next)
             if next == current { return (beforeLostWrite ?? current, next, stat?.mzxid ?? .zero) }
@@ -200,17 +200,6 @@ struct EnsembleSettingsEditor: Sendable {
     /// The members whose `zoo.cfg` has a key with this prefix, such as `tenant.billing.`.
     func members(defining prefix: String) -> [SettingsMember] {
         members.filter { $0.report?.fileDefines(prefix: prefix) == true }
-    }
-
-    private func stored() async throws(ClientError) -> (settings: EnsembleSettings, stat: Stat?) {
-        try await zk.sync()
-        do {
-            let node = try await zk.getData(EnsembleSettings.path)
-            return (EnsembleSettings(stored: node.data), node.stat)
-        } catch {
-            guard error.refusal == .noNode else { throw error }
-            return (EnsembleSettings(), nil)
-        }
     }
 
     /// The node stays even if it is empty. A new one would repeat its versions, and so hide a concurrent change.

@@ -36,16 +36,6 @@ extension Tenant {
 }
 
 extension Identity {
-    /// Nil unless the text has a scheme.
-    init?(settingText text: String) {
-        let parts = text.split(separator: ":", maxSplits: 1).map { ByteString(String($0)) }
-        guard parts.count == 2 else { return nil }
-        self.init(scheme: parts[0], id: parts[1])
-    }
-
-    /// The identity as the value of a setting.
-    var settingText: String { "\(scheme):\(id)" }
-
     /// The name that a SASL user or a certificate's first attribute suggests for its tenant.
     var tenantName: TenantName? {
         settingText.prefixMatch(of: #/(?:x509:CN=|sasl:)([^,]+)/#).flatMap {
