@@ -96,10 +96,7 @@ extension DoctorCheck {
     private static let splitBrain = DoctorCheck("split-brain", comparesMembers: true) { facts in
         let alone = facts.serving.filter { $0.now.mode == .standalone }.map(\.name)
         let leaders = facts.members.distinctLeaders.map(\.name)
-        let advice =
-            "Back up every tree, and choose the one to keep. Stop the other servers, run aviary data set-aside "
-            + "on each, and start them with the server.N lines of those that you keep. Add any that are "
-            + "no longer members with aviary ensemble add."
+        let advice = EnsembleView.splitRemedy
         let isSplit = !alone.isEmpty && facts.serving.count > 1 || leaders.count > 1
         guard isSplit else {
             // Require the split in both samples: during an election, a single sample may show

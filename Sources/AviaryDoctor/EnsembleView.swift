@@ -5,6 +5,12 @@ package import Zab
 /// The state of each member of an ensemble, from the member's own answers or else from the
 /// leader's. A member that neither source covers is unknown, and never counts as healthy.
 package struct EnsembleView: Sendable {
+    /// What to do about servers that serve different trees.
+    package static let splitRemedy =
+        "Back up every tree, and choose the one to keep. Stop the other servers, run aviary data set-aside "
+        + "on each, and start them with the server.N lines of those that you keep. Add any that are "
+        + "no longer members with aviary ensemble add."
+
     package enum State: String, Sendable {
         /// The member leads, or follows the view's leader.
         case inSync = "in-sync"

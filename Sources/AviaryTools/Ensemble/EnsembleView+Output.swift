@@ -6,10 +6,7 @@ import Zab
 
 /// The output of `aviary ensemble status`.
 extension EnsembleView {
-    static let splitAdvice =
-        "clients see different trees; back up both, stop the servers that have the wrong one, and run "
-        + "`aviary data set-aside` on each before it starts again; add any that is no longer a member with "
-        + "`aviary ensemble add`"
+    static let splitAdvice = "clients see different trees. \(splitRemedy)"
 
     func print(to output: Output) {
         var table = TextTable([
