@@ -340,7 +340,8 @@ class OpenNetVMGo(OpenNetVMCase):
                     harness.wait_until(lambda: not any(map(is_alive, pids)), 60, 'the end of all processes')
                 self.assertEqual([], [pid for pid in pids if is_alive(pid)])
 
-    def test_ctrl_c_lets_the_manager_shut_down_first(self):
+    def go_in_terminal(self, manager):
+        """Returns the process of go, the pids that the manager prints, and the terminal's keyboard."""
         terminal, inside = pty.openpty()
         self.addCleanup(os.close, terminal)
         self.addCleanup(os.close, inside)
@@ -349,8 +350,11 @@ class OpenNetVMGo(OpenNetVMCase):
             default_signals()
             fcntl.ioctl(0, termios.TIOCSCTTY, 0)
 
+        return *self.go(manager, stdin=inside, start_new_session=True, preexec_fn=take_terminal), terminal
+
+    def test_ctrl_c_lets_the_manager_shut_down_first(self):
         manager = f'trap "echo stopping; read status < /dev/tty; exit \\$status" INT; {self.WRAPPED}'
-        go, pids = self.go(manager, stdin=inside, start_new_session=True, preexec_fn=take_terminal)
+        go, pids, terminal = self.go_in_terminal(manager)
         pids.append(self.server_of(2))
         os.write(terminal, b'\x03')
         self.assertEqual('stopping\n', go.stdout.readline())
@@ -358,6 +362,16 @@ class OpenNetVMGo(OpenNetVMCase):
         os.write(terminal, b'7\n')
         self.assertEqual(7, go.wait(60))
         self.assertEqual([], [pid for pid in pids if is_alive(pid)])
+
+    def test_the_status_of_a_manager_that_ends_at_ctrl_c_is_kept(self):
+        # As on a busy machine, go runs last, and learns of the signal and of the manager's end at once.
+        processors = os.sched_getaffinity(0)
+        self.addCleanup(os.sched_setaffinity, 0, processors)
+        os.sched_setaffinity(0, {min(processors)})
+        go, _, terminal = self.go_in_terminal(f'trap "exit 7" INT; {self.WRAPPED}')
+        os.sched_setscheduler(go.pid, os.SCHED_IDLE, os.sched_param(0))
+        os.write(terminal, b'\x03')
+        self.assertEqual(7, go.wait(60))
 
     def test_the_children_of_a_crashed_manager_are_stopped(self):
         run = self.run_script('go', 'sh', '-c', 'sleep 600 & echo $!; kill -9 $$', host=2, ONVM_DISTRIBUTED='1')
