@@ -31,7 +31,7 @@ package struct AdminServer: AdminService {
         let admin = configuration.admin
         guard admin.isEnabled || admin.servesMetricsApart else { return nil }
         UploadPlace.clear(below: configuration.dataDir)
-        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        let group = try await MultiThreadedEventLoopGroup.yielding(loops: 1)
         let worker = NIOThreadPool(numberOfThreads: 1)
         worker.start()
         let heartbeat = Heartbeat(monitor)

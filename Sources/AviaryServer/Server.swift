@@ -60,7 +60,7 @@ package struct Server: Sendable {
             if let warning = configuration.loopbackWarning() { logger.warning("\(warning)") }
         }
 
-        let loops = try ServerLoops(clientCount: loopCount)
+        let loops = try await ServerLoops(clientCount: loopCount)
         var core = ServerCore(
             settings: configuration.settingsForThisMachine,
             tree: data.tree,

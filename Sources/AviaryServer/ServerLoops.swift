@@ -12,20 +12,19 @@ struct ServerLoops: Sendable {
     /// The client loops, and then the main loop if it is a separate one.
     let all: [any EventLoop]
 
-    private static let descriptorsPerLoop = 3
-
-    init(clientCount: Int) throws(LaunchError) {
+    init(clientCount: Int) async throws(LaunchError) {
         precondition(clientCount < Int(UInt8.max), "a loop's index is kept in a byte")
         // NIO traps if it cannot open a loop's descriptors. The main and admin loops count too.
-        guard OwnProcess.freeDescriptors > (clientCount + 2) * Self.descriptorsPerLoop else {
+        let descriptors = (clientCount + 2) * MultiThreadedEventLoopGroup.descriptorsPerLoop
+        guard OwnProcess.freeDescriptors > descriptors else {
             throw LaunchError(
                 message:
                     "\(OwnProcess.fileLimit) file descriptors are too few for the event loops; "
                     + "raise ulimit -n or LimitNOFILE, or lower clientEventLoops", exitCode: 2)
         }
         self.clientCount = clientCount
-        clientGroup = MultiThreadedEventLoopGroup(numberOfThreads: clientCount)
-        mainGroup = clientCount > 1 ? MultiThreadedEventLoopGroup(numberOfThreads: 1) : nil
+        clientGroup = try await .yielding(loops: clientCount)
+        mainGroup = clientCount > 1 ? try await .yielding(loops: 1) : nil
         all = Array(clientGroup.makeIterator()) + (mainGroup.map { [$0.next()] } ?? [])
     }
 

@@ -12,7 +12,7 @@ package struct Descriptor: Sendable {
         case createNew
     }
 
-    let rawValue: CInt
+    package let rawValue: CInt
 
     package static let standardInput = Descriptor(rawValue: STDIN_FILENO)
     package static let standardOutput = Descriptor(rawValue: STDOUT_FILENO)
@@ -40,6 +40,13 @@ package struct Descriptor: Sendable {
         let file = Descriptor(rawValue: try Errno.check { unsafe mkstemp(&name) })
         unsafe unlink(name)
         return file
+    }
+
+    package static func pipe() throws(Errno) -> (readEnd: Descriptor, writeEnd: Descriptor) {
+        var ends: [CInt] = [0, 0]
+        try Errno.check { unsafe Glibc.pipe(&ends) }
+        for end in ends { try Errno.check { fcntl(end, F_SETFD, FD_CLOEXEC) } }
+        return (Descriptor(rawValue: ends[0]), Descriptor(rawValue: ends[1]))
     }
 
     package var isTerminal: Bool { isatty(rawValue) == 1 }

@@ -35,7 +35,7 @@ final class LinkPeer: Sendable {
         let logs = LogRecorder()
         self.id = id
         self.logs = logs
-        group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        group = try await .yielding(loops: 1)
         loop = group.next()
         links = NIOLoopBoundBox<PeerLinks?>.makeEmptyBox(
             valueType: PeerLinks.self, eventLoop: loop)

@@ -83,7 +83,7 @@ struct SnapshotLinkTests {
     }
 
     @Test func `a snapshot is serialized only as fast as the receiver reads`() async throws {
-        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        let group = try await MultiThreadedEventLoopGroup.yielding(loops: 1)
         let loop = group.next()
         let port = try RawPort()
         let channel = try await ClientBootstrap(group: group)
