@@ -17,8 +17,9 @@ struct ARPBrokerTests {
         func pass(seconds: Int64) { now.add(seconds * 1000, ordering: .relaxed) }
     }
 
+    /// - Parameter period: by default so long that no request is repeated, however slow the machine is.
     private func withBrokers(
-        _ count: Int, _ neighbours: Neighbours, period: Duration = .seconds(10),
+        _ count: Int, _ neighbours: Neighbours, period: Duration = .seconds(3600),
         _ body: ([(zk: ZooKeeper, part: ARPBroker)]) async throws -> Void
     ) async throws {
         try await TestingServer.withServer { server in
