@@ -169,6 +169,14 @@ struct MemoryGovernorTests {
         #expect(Set(limits).count == 1)
     }
 
+    @Test(arguments: [(0, 300_000), (40_000, 260_000), (900_000, 150_000)])
+    func `buffers leave room for the growth of connections, up to its margin`(
+        growth: Int, limit: Int
+    ) {
+        let use = MemoryUse(process: 1_200_000, connectionGrowth: growth)
+        #expect(harness.review(use).limits.bufferBytes == limit)
+    }
+
     @Test func `a tree grows back into its holes in steps, despite noise`() {
         #expect(treeLimit(MemoryUse(process: 1_400_000, tree: 500_000)) == 500_000)
         #expect(treeLimit(MemoryUse(process: 1_404_000, tree: 400_000)) == 400_000 + 96_000 / 4)

@@ -14,6 +14,9 @@ extension ConnectionTable {
         count &* Self.bytesPerConnection &+ encryptedCount &* Self.bytesPerEncryption
     }
 
+    /// How much the connections can grow beyond `fixedBytes`, without a lease.
+    var growthBytes: Int { encryptedCount * Self.growthPerEncryption }
+
     func fixedBytes(of slot: UInt32) -> Int {
         Self.bytesPerConnection + (self[slot].isEncrypted ? Self.bytesPerEncryption : 0)
     }
@@ -24,7 +27,7 @@ extension ConnectionTable {
     {
         governor.refusal(
             of: session, isAlive: isAlive, clientBytes: fixedBytes + watches.byteCount,
-            growthBytes: encryptedCount * Self.growthPerEncryption)
+            growthBytes: growthBytes)
     }
 
     /// The longest reply that can be built now. One that has waited for room is within this limit,

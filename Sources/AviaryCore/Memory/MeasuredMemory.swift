@@ -24,9 +24,11 @@ struct MeasuredMemory: Sendable {
 
     var bufferLimitBytes: Int {
         // Replies in the kernel are charged to the buffers, and must not count twice.
-        // The floors count as full: a crowd takes its leases first, and fills them while it waits.
+        let usedBytes = max(0, use.total - use.buffers - use.sockets.replyBytes)
+
+        // A crowd takes its leases first, and then fills its floors and TLS buffers while it waits.
         let otherBytes =
-            max(0, use.total - use.buffers - use.sockets.replyBytes) + use.sockets.emptyFloorBytes
+            usedBytes + use.sockets.emptyFloorBytes + margin(forGrowthBy: use.connectionGrowth)
 
         // A quarter of the free memory stays free, for the copies that are made while a reply is built.
         let room = min((thresholds.limit - otherBytes) / 4 * 3, thresholds.full - otherBytes)
@@ -52,7 +54,7 @@ struct MeasuredMemory: Sendable {
         return min(lastingSpareBytes(margin: margin), wholeSpareBytes)
     }
 
-    /// The memory to withhold from new sessions, so that the present connections can still grow.
+    /// The memory to withhold from new sessions and buffers, so that the present connections can grow.
     func margin(forGrowthBy growthBytes: Int) -> Int {
         // The sockets themselves are already in the use, so they take their part of the bound first.
         let socketBytes = use.sockets.totalBytes - use.sockets.queuedBytes

@@ -19,7 +19,7 @@ package struct MemoryThresholds: Hashable, Sendable {
     var clientShare: Int { limit / 16 }
     /// The budget for the sockets' unsent output, and the measure of their `ReceiveBudget`.
     var socketShare: Int { limit / 16 }
-    /// The most that is withheld from new sessions for the connections' sockets and their growth.
+    /// The most that is withheld from new sessions and buffers for the connections' sockets and their growth.
     /// It leaves the process itself more than three quarters of the limit.
     var growthMargin: Int { limit / 32 * 3 }
     /// The holes and connections that the tree's limit disregards. With more, a tree whose nodes fit

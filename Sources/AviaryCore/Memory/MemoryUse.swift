@@ -9,6 +9,8 @@ package struct MemoryUse: Hashable, Sendable {
     package var caches = 0
     package var buffers = 0
     package var connections = 0
+    /// How much the connections can grow without a lease. Some may have done so already.
+    var connectionGrowth = 0
     package var watches = 0
     var oldTreesByReader: [OldTree.Reader: Int] = [:]
 
@@ -37,7 +39,7 @@ extension ServerCore {
             treeSavings: tree.savedBytes,
             caches: tree.cacheBytes,
             buffers: bufferedBytes, connections: connections.fixedBytes,
-            watches: database.watches.memory.byteCount,
+            connectionGrowth: connections.growthBytes, watches: database.watches.memory.byteCount,
             oldTreesByReader: OldTree.byteCounts(of: oldTrees, beside: tree))
     }
 }
