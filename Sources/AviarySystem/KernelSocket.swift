@@ -14,16 +14,22 @@ package struct KernelSocket: Sendable {
 
     package init(_ descriptor: NIOBSDSocket.Handle) { self.descriptor = descriptor }
 
-    /// The memory of both queues and the size of the receive buffer, in bytes, and whether the kernel has
-    /// ever dropped a packet for this socket.
-    package var memory: (input: Int, output: Int, inputLimit: Int, hasDropped: Bool) {
+    /// The memory of both queues and the size of the receive buffer, in bytes.
+    package var memory: (input: Int, output: Int, inputLimit: Int) {
         // The order of `SK_MEMINFO_*`. TCP counts its output as queued, and a Unix socket as being sent.
-        let (received, receiveLimit, sending, queued, drops) = (0, 1, 2, 5, 8)
-        let info: InlineArray<9, UInt32> = get(SOL_SOCKET, Self.memoryInfo)
+        let (received, receiveLimit, sending, queued) = (0, 1, 2, 5)
+        let info: InlineArray<6, UInt32> = get(SOL_SOCKET, Self.memoryInfo)
         return (
-            Int(info[received]), Int(max(info[queued], info[sending])), Int(info[receiveLimit]),
-            info[drops] > 0
+            Int(info[received]), Int(max(info[queued], info[sending])), Int(info[receiveLimit])
         )
+    }
+
+    /// The segments with data that have arrived, also dropped ones, and the bytes that were accepted.
+    package var arrivals: (segments: UInt32, acceptedBytes: UInt32) {
+        // The places of `tcpi_data_segs_in`, and of the low half of `tcpi_bytes_received`.
+        let (segments, accepted) = (38, 32)
+        let info: InlineArray<39, UInt32> = get(CInt(IPPROTO_TCP), TCP_INFO)
+        return (info[segments], info[accepted])
     }
 
     package var unacknowledgedBytes: Int {

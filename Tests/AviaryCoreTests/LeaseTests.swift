@@ -45,6 +45,13 @@ struct LeaseTests {
         return senders
     }
 
+    private func report(_ sender: Sender, hasDroppedInput: Bool) {
+        var queues = SocketUse.Queues(of: sender.client.id)
+        (queues.input, queues.hasDroppedInput) = (BufferFloor.socketBytes, hasDroppedInput)
+        harness.core.connections.record(
+            SocketUse(socketCount: 100, queues: [queues]), at: harness.now)
+    }
+
     // MARK: Frames
 
     @Test func `partial frames never hold each other up, and all are answered`() {
@@ -167,9 +174,7 @@ struct LeaseTests {
     {
         let senders = halfSenders(count: 100)
         let late = try #require(senders.last)
-        var queues = SocketUse.Queues(of: late.client.id)
-        (queues.input, queues.hasDroppedInput) = (BufferFloor.socketBytes, hasDropped)
-        harness.core.connections.record(SocketUse(socketCount: 100, queues: [queues]))
+        report(late, hasDroppedInput: hasDropped)
 
         // It waits 3 s for its lease, and is then silent for 6 s, while others wait in turn.
         for _ in 0..<12 { harness.advance(milliseconds: 250) }
@@ -182,6 +187,26 @@ struct LeaseTests {
 
         // Its excuse does not last.
         for _ in 0..<8 { harness.advance(milliseconds: 250) }
+        #expect(late.client.replies().isEmpty && late.client.isClosed)
+    }
+
+    @Test(arguments: [0, 10, 20])
+    func `a sender has the usual time once its dropped input has arrived`(silentSteps: Int) throws {
+        let senders = halfSenders(count: 100)
+        let late = try #require(senders.last)
+        report(late, hasDroppedInput: true)
+
+        // A wait of 3.5 s would excuse it until 7.5 s after its lease.
+        for _ in 0..<14 { harness.advance(milliseconds: 250) }
+        senders[0].send()
+        senders[1].send()
+        late.send(leaving: 800_000)
+        for _ in 0..<silentSteps { harness.advance(milliseconds: 250) }
+        report(late, hasDroppedInput: false)
+
+        for _ in 0..<15 { harness.advance(milliseconds: 250) }
+        #expect(late.client.replies().isEmpty && !late.client.isClosed)
+        for _ in 0..<2 { harness.advance(milliseconds: 250) }
         #expect(late.client.replies().isEmpty && late.client.isClosed)
     }
 

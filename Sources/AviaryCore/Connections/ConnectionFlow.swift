@@ -73,9 +73,9 @@ struct ConnectionFlow: Sendable {
     var hasLeasedFrame = false
     /// The memory that the next request has leased for its reply.
     var replyLease = 0
-    /// See `SocketUse.Queues.hasDroppedInput`.
-    var hasDroppedInput = false
-    /// When TCP will have sent such input again, in monotonic milliseconds.
+    /// See `InputLoss.isPending`.
+    private var hasDroppedInput = false
+    /// When TCP will have resent whatever was dropped in the last wait for memory, in monotonic milliseconds.
     private var retransmitsBy = Int64.min
 
     /// While the connection is held through a change of leader: when it is closed instead, in
@@ -136,7 +136,13 @@ struct ConnectionFlow: Sendable {
     /// server is waiting for neither.
     var stalledSince: Int64? {
         if isBlocked { return buffers.progressAt }
-        return pause == nil && hasLeasedFrame ? max(buffers.progressAt, retransmitsBy) : nil
+        guard pause == nil, hasLeasedFrame else { return nil }
+        return hasDroppedInput ? max(buffers.progressAt, retransmitsBy) : buffers.progressAt
+    }
+
+    /// Once dropped input has arrived after all, the client has the usual time for its next step.
+    mutating func noteDroppedInput(_ isPending: Bool, at now: Now) {
+        if exchange(&hasDroppedInput, with: isPending), !isPending { noteProgress(at: now) }
     }
 
     /// Records that a request has advanced, which does not excuse unread replies.
@@ -150,9 +156,7 @@ struct ConnectionFlow: Sendable {
         // meanwhile, TCP has kept doubling its timeout, and may take as long again to send them.
         if self.pause != nil, !isBlocked {
             buffers.progressAt += now.monotonicMilliseconds - max(pausedAt, buffers.progressAt)
-            if hasDroppedInput, self.pause == .memory {
-                retransmitsBy = 2 * now.monotonicMilliseconds - pausedAt
-            }
+            if self.pause == .memory { retransmitsBy = 2 * now.monotonicMilliseconds - pausedAt }
         }
         if clock.queuedBytes <= 0 || pause == nil {
             (clock.queued, clock.queuedBytes) = (

@@ -46,11 +46,11 @@ extension ConnectionTable {
         leaseUnleasedInput(of: slot)
     }
 
-    mutating func record(_ sockets: SocketUse) {
+    mutating func record(_ sockets: SocketUse, at now: Now) {
         buffers.socketBytes = sockets.replyBytes
-        for queues in sockets.queues where queues.hasDroppedInput {
+        for queues in sockets.queues {
             if let id = queues.connection, contains(id) {
-                self[id.slot].flow.hasDroppedInput = true
+                self[id.slot].flow.noteDroppedInput(queues.hasDroppedInput, at: now)
             }
         }
     }

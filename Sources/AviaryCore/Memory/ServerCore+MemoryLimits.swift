@@ -35,7 +35,7 @@ extension ServerCore {
 
         var budget = MemoryBudget(limitBytes: bytes, settings)
         budget.measured = limits
-        connections.record(sockets)
+        connections.record(sockets, at: now)
         adopt(budget)
 
         database.sweepAbandonedWatches(byteCount: remedies.sweptBytes, &connections, &context)

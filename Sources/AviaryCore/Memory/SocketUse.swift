@@ -8,7 +8,7 @@ package struct SocketUse: Hashable, Sendable {
         package var output = 0
         /// The peer has acknowledged none of the output for seconds.
         package var isStalled = false
-        /// The kernel has had to drop input, which the peer sends again after ever longer pauses.
+        /// See `InputLoss.isPending`.
         package var hasDroppedInput = false
 
         package init(of connection: ConnectionID?) { self.connection = connection }
@@ -27,7 +27,7 @@ package struct SocketUse: Hashable, Sendable {
     /// What the kernel may still take into the sockets' floors, without asking the server.
     let emptyFloorBytes: Int
 
-    /// - Parameter queues: those that are not empty.
+    /// - Parameter queues: those that are not empty, or whose `hasDroppedInput` may have changed.
     package init(socketCount: Int = 0, queues: [Queues] = []) {
         (self.socketCount, self.queues) = (socketCount, queues)
         queuedBytes = queues.reduce(0) { $0 + $1.input + $1.output }

@@ -13,6 +13,7 @@ struct SocketLedger: Sendable {
         var isPaused = false
         /// The unacknowledged output, and since when; nil if there was a write since the last measurement.
         var backlog: (bytes: Int, since: Int64)?
+        var loss = InputLoss()
     }
 
     /// Traffic is reported in batches of this size, so small requests seldom take the ledger's lock.
@@ -32,9 +33,10 @@ struct SocketLedger: Sendable {
         _ moved: (read: Int, written: Int), on socket: KernelSocket, key: ObjectIdentifier,
         of connection: ConnectionID?, isPaused: Bool
     ) -> Bool {
-        let backlog = moved.written > 0 ? nil : entries[key]?.backlog
-        entries[key] = Entry(
-            socket: socket, connection: connection, isPaused: isPaused, backlog: backlog)
+        var entry = entries[key] ?? Entry(socket: socket)
+        (entry.connection, entry.isPaused) = (connection, isPaused)
+        if moved.written > 0 { entry.backlog = nil }
+        entries[key] = entry
         return unsentBudget.noteTraffic(byteCount: moved.read + moved.written)
     }
 
@@ -48,8 +50,9 @@ struct SocketLedger: Sendable {
         var (all, idle) = ([SocketUse.Queues](), [ObjectIdentifier]())
         var index = entries.startIndex
         while index != entries.endIndex {
+            let hadLoss = entries.values[index].loss.isPending
             let queues = Self.measure(&entries.values[index], at: time)
-            if queues.input + queues.output > 0 {
+            if queues.input + queues.output > 0 || queues.hasDroppedInput || hadLoss {
                 all.append(queues)
             } else if !entries.values[index].isPaused {
                 idle.append(entries.keys[index])
@@ -64,7 +67,11 @@ struct SocketLedger: Sendable {
 
     private static func measure(_ entry: inout Entry, at time: Int64) -> SocketUse.Queues {
         var queues = SocketUse.Queues(of: entry.connection)
-        (queues.input, queues.output, _, queues.hasDroppedInput) = entry.socket.memory
+        (queues.input, queues.output, _) = entry.socket.memory
+        // Only a socket that is not being read fills up.
+        if entry.isPaused || entry.loss.isPending { entry.loss.note(entry.socket.arrivals) }
+        queues.hasDroppedInput = entry.loss.isPending
+
         let bytes = queues.output > 0 ? entry.socket.unacknowledgedBytes : 0
         // Up to a batch may have been written unreported, so a shorter queue says nothing about progress.
         if let backlog = entry.backlog, backlog.bytes > batchBytes, bytes >= backlog.bytes {

@@ -5,7 +5,7 @@ import Testing
 
 /// A blocking socket, for what no honest server does. Each call gives up after 30 seconds.
 final class RawLink: Sendable {
-    private let descriptor: CInt
+    let descriptor: CInt
 
     /// - Parameter receiveBuffer: bytes that the system keeps for a reader who is slow.
     init(connectingTo port: Int, receiveBuffer: CInt? = nil) throws {
