@@ -107,11 +107,14 @@ class ClientPorts(ChartCase):
         self.kubelet.volume_delay = lambda: 2
         self.upgrade_earlier_release(is_closed=True)
 
-        # The earlier pods change the voters only if the lines are those of their chart.
+        # The earlier pods change the voters only if the lines are those of their chart. The changelog says how.
         done = self.pod(0).container.execute("sh", "-c", (
             f"aviary shell --server {self.host(0)}:3181 --ca /secrets/admin/ca.crt --cert /secrets/admin/tls.crt "
             'reconfig -add "$(paste -sd, /ensemble/members)"'))
         self.assertEqual(0, done.returncode, done.stdout)
+        self.succeed("kubectl", "rollout", "restart", f"statefulset/{self.name}")
+        self.succeed("kubectl", "rollout", "status", f"statefulset/{self.name}", "--timeout=200s")
+
         self.upgrade("--wait", chart=recordings.chart("1.1.0"), image={"repository": "earlier"}, replicaCount=5)
         self.assert_healthy(5)
         for pod in self.workload.servers():

@@ -348,7 +348,7 @@ class Sizes(TransferCase):
         command = [*SHELL, self.server.hosts, '--session-timeout', '4s', 'import', self.path, '/dev/stdin']
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as shell:
             time.sleep(7)
-            self.assertIn(b'Created 1 node', shell.communicate(b'{"path":"/"}')[0])
+            self.assertIn(b'Created 1 node', shell.communicate(b'{"path":"/","data":null}')[0])
 
     def test_a_file_without_line_ends_is_refused_early(self):
         with self.file.open('wb') as file:
