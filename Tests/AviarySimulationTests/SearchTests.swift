@@ -32,8 +32,10 @@ struct SearchTests {
     }
 
     /// An observer enters an epoch that is never established, and the cut-off leader of the epoch before proposes it as a voter.
-    @Test func `an ensemble recovers although a proposed voter has the latest epoch`() {
-        #expect(Simulator(seed: 2_800_097_399, searches: true).run().violation == nil)
+    /// The observer lacks that proposal with the first seed, and has it with the second.
+    @Test(arguments: [2_800_097_399, 163_768_695] as [UInt64])
+    func `an ensemble recovers although a proposed voter has the latest epoch`(seed: UInt64) {
+        #expect(Simulator(seed: seed, searches: true).run().violation == nil)
     }
 
     @Test func `the same seed gives the same search`() {

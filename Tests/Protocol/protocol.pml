@@ -103,7 +103,8 @@ inline promise() {
         if
         :: !outranks(me, boss) -> add(promised[boss], me)
 #ifdef NEW_LIST
-        :: outranks(me, boss) && !has(oldVoters[boss], me) -> add(promised[boss], me); add(ahead[boss], me)
+        :: outranks(me, boss) && !has(oldVoters[boss], me) ->
+            add(promised[boss], me); when(!isIncluded(me, boss), add(ahead[boss], me))
 #endif
         :: else
         fi

@@ -202,8 +202,14 @@
 #else
 #define outranks(m, l) (log[m] != log[l] && rank(m) > rank(l))
 #endif
-/* The exception: a voter that is only proposed may be ahead, if it lacks the proposal or no quorum can have it. Only a
-   promise shows that a voter lacks it, since a voter that has not promised can still get it from the old leader. */
+/* The exception: a voter that is only proposed may be ahead, if the leader has all of its log, if it lacks the
+   proposal, or if no quorum can have that. Only a promise shows that a voter lacks it, since a voter that has not
+   promised can still get it from the old leader. */
+#ifdef WITHOUT_RULE_6_INCLUDED
+#define isIncluded(m, l) (condition(m) == COMPLETE)
+#else
+#define isIncluded(m, l) (condition(m) == COMPLETE && (log[m] & ~log[l]) == 0)
+#endif
 #ifdef NEW_LIST
 #define lacksProposal(m, l) (condition(m) == COMPLETE && isNewer(proposal(history[l]), last(log[m])))
 #define counted(l) (promised[l] & ~(isQuorum(l, ~behind[l]) -> (ahead[l] & ~behind[l]) : 0))

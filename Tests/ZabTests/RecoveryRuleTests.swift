@@ -246,6 +246,30 @@ struct RecoveryRuleTests {
         #expect((bench.savedSummary != nil) == isEstablished)
     }
 
+    /// The same change is proposed at 5:5. One learner has it, and has entered epoch 6. The leader's log ends at 5:7.
+    @Test(arguments: [(4, 6, true), (4, 8, false), (1, 6, false)] as [(Int64, Int64, Bool)])
+    func
+        `a proposed voter with a later epoch stops a leader only by transactions that the leader lacks`(
+            server: Int64, counter: Int64, isEstablished: Bool
+        )
+    {
+        let behind = LogSummary.complete(upTo: zxid(5, 6))
+        var summaries: [Int64: LogSummary] = [1: behind, 4: behind]
+        var bench = PeerBench(3, with: .complete()) {
+            $0.mayReconfigure = true
+            $0.proposedEnsemble = EnsembleConfiguration(voters: servers(2, 3, 4)).versioned(
+                zxid(5, 5))
+        }
+        bench.win(as: 3, with: summaries)
+
+        summaries[server] = .complete(upTo: zxid(5, counter))
+        summaries[server]?.lineage.enter(6, nonce: 66, after: zxid(5, counter))
+        for id in [1, 4] as [Int64] { bench.introduce(id, summaries[id]) }
+        bench.step(.epochsSaved)
+        for id in [1, 4] as [Int64] { bench.promise(link: UInt64(id), summaries[id] ?? behind) }
+        #expect((bench.savedSummary != nil) == isEstablished)
+    }
+
     /// The voters have changed, and this leader would count quorums of the old list.
     @Test func `a leader turns away a learner with a newer member list`() {
         var bench = PeerBench.serving()

@@ -209,6 +209,13 @@ extension LogSummary {
         return zxid <= last && epochs[(index + 1)...].allSatisfy { zxid <= $0.base }
     }
 
+    /// Whether `other` has lost no data, and this log contains all of its log.
+    func includes(_ other: LogSummary) -> Bool {
+        other.standing == .complete && other.last <= last
+            && holds(
+                other.last, nonce: other.lineage.nonce(of: other.last.epoch), hasTransactions: true)
+    }
+
     /// Whether the server described by `other` may follow a leader with this log: they share a
     /// history, and this log has everything that the other server knows to be committed.
     package func covers(_ other: LogSummary) -> Bool {

@@ -84,12 +84,10 @@ extension Leader {
         // end at the same zxid.
         let outranks = last != initialZxid && (currentEpoch, last) > (initialEpoch, initialZxid)
 
-        // A voter that is only proposed vouches for nothing before that proposal: the current voters do.
+        // A voter that is only proposed vouches for its transactions from that proposal on. The current
+        // voters vouch for earlier ones, and for the epochs.
         let isOnlyProposed = !durable.membership.mayLead(handlers[index].server)
-        let lacksProposal = durable.membership.proposed.map {
-            handlers[index].summary?.mayHaveLogged($0.version) == false
-        }
-        let isAhead = outranks && !(isOnlyProposed && lacksProposal == true)
+        let isAhead = outranks && !(isOnlyProposed && addsNothing(handlers[index].summary, durable))
         let responders = peers.summaries.filter { peers.votes[$0.key] != nil }
         let mayBeExempt =
             isOnlyProposed
@@ -104,6 +102,12 @@ extension Leader {
         handlers[index].hasPromised = isFresh && lastZxid != .none
         handlers[index].phase = .accepted
         advance(&durable, at: now, into: &effects)
+    }
+
+    /// Whether a log has no transaction, from the proposed configuration on, that this server lacks.
+    private func addsNothing(_ log: LogSummary?, _ durable: borrowing DurableState) -> Bool {
+        guard let log, let version = durable.membership.proposed?.version else { return false }
+        return !log.mayHaveLogged(version) || durable.summary.includes(log)
     }
 
     /// Whether so many voters lack the proposed configuration that no quorum can have logged it. If
